@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -93,10 +94,15 @@ type Config struct {
 	WireGuard func() *api.WireGuard
 	// Paths returns which other nodes this one does not reach. It may be nil.
 	Paths func() *api.Paths
+	// Unreached returns the subnets of those nodes. It may be nil.
+	Unreached func() []netip.Prefix
+	// Attaching is called before the first session; may be nil.
+	Attaching func()
 	// Collect receives all processes that the node knows, at start and every collectEvery, and removes what belongs to
 	// none of them.
 	Collect    func(ctx context.Context, known map[api.ProcessID]bool)
 	Privileged bool
+	Users      *containers.Users
 	// Metrics is where the agent registers its metrics, and LogBytes returns the size of the node's logs. Both may be nil.
 	Metrics  prometheus.Registerer
 	LogBytes func() float64
@@ -121,24 +127,28 @@ type Agent struct {
 
 	metrics *metrics
 
-	reports     *reports
-	tables      chan []byte                      // newest route table; capacity 1
-	names       chan map[string][]netip.AddrPort // newest addresses for DNS; capacity 1
-	peers       chan []*pb.Peer                  // newest other nodes; capacity 1
-	moved       chan struct{}                    // capacity 1: the heartbeat has news
-	routerStale chan struct{}                    // capacity 1: the router serves an older table than it was given
-	crowded     chan struct{}                    // capacity 1: the disk is nearly full
-	prune       chan struct{}                    // capacity 1: the disk has got fuller, so that unused images go sooner
-	sets        chan api.AssignmentSet
-	dnsBlocked  chan bool            // newest result of the test; capacity 1
-	built       chan newImage        // some new images that processes may need soon
-	unused      map[string]time.Time // when each image was first seen unused; only reconcile uses it
+	reports      *reports
+	tables       chan []byte                      // newest route table; capacity 1
+	names        chan map[string][]netip.AddrPort // newest addresses for DNS; capacity 1
+	peers        chan []*pb.Peer                  // newest other nodes; capacity 1
+	moved        chan struct{}                    // capacity 1: the heartbeat has news
+	routerStale  chan struct{}                    // capacity 1: the router serves an older table than it was given
+	pathsChanged chan struct{}                    // capacity 1: other nodes may be out of reach
+	crowded      chan struct{}                    // capacity 1: the disk is nearly full
+	prune        chan struct{}                    // capacity 1: the disk has got fuller, so that unused images go sooner
+	sets         chan api.AssignmentSet
+	dnsBlocked   chan bool            // newest result of the test; capacity 1
+	built        chan newImage        // some new images that processes may need soon
+	unused       map[string]time.Time // when each image was first seen unused; only reconcile uses it
 	// certified holds the certificates that the router has. Only publish uses it.
 	certified map[api.AppName]certified
 	given     map[string]uint64 // versions of the table's certificates that the router has, by ID; as certified
 	meter     *meter
 	spawned   sync.WaitGroup
 	streams   sync.WaitGroup
+	// closed is set when the machine shuts down: no assignment counts any more.
+	closed           atomic.Bool
+	detach, detached chan struct{}
 
 	mu             sync.Mutex
 	supervisors    map[api.ProcessID]*supervisor
@@ -182,7 +192,7 @@ func New(cfg Config) (*Agent, error) {
 	a := &Agent{
 		cfg: cfg, id: id, store: s, now: cfg.Now, log: cfg.Log,
 		engine: containers.New(containers.Config{
-			Log: cfg.Log,
+			Log: cfg.Log, Users: cfg.Users,
 			Dir: cfg.Dir, Runtime: cfg.Runtime, Networks: cfg.Networks, Logs: cfg.Logs, Privileged: cfg.Privileged,
 			Devices:     cfg.Node.Devices,
 			Fetch:       fetcher(cfg.Server),
@@ -194,6 +204,7 @@ func New(cfg Config) (*Agent, error) {
 		supervisors: map[api.ProcessID]*supervisor{}, assigned: map[api.ProcessID]api.Assignment{},
 		states: map[api.ProcessID]api.ProcessStatus{}, metrics: newMetrics(),
 		crowded: make(chan struct{}, 1), prune: make(chan struct{}, 1), dnsBlocked: make(chan bool, 1),
+		detach: make(chan struct{}, 1), detached: make(chan struct{}), pathsChanged: make(chan struct{}, 1),
 	}
 	a.strays = &strayKeeper{store: strays.Store(filepath.Join(cfg.Dir, "strays")), dirs: cfg.Disks.LayerDirs, log: cfg.Log}
 	a.files = files.New(files.Config{Dir: filepath.Join(cfg.Dir, "volumes"), Freezer: cfg.Runtime, Users: a.usersOf,
@@ -236,7 +247,7 @@ func (a *Agent) Run(ctx context.Context) error {
 		wg.Go(func() { a.stopWriters(ctx) })
 	}
 	w := &worker{agent: a, conn: a.cfg.Server, reports: a.reports}
-	wg.Go(func() { w.run(ctx) })
+	wg.Go(func() { a.keepSessions(ctx, w) })
 	wg.Go(func() { a.follow(ctx, events) })
 	wg.Go(func() { a.reconcile(ctx) })
 	wg.Go(func() { a.meter.run(ctx) })
@@ -258,6 +269,30 @@ func (a *Agent) Run(ctx context.Context) error {
 	a.spawned.Wait()
 	a.streams.Wait()
 	return nil
+}
+
+// keepSessions runs the worker until ctx ends, or endSessions is called.
+func (a *Agent) keepSessions(ctx context.Context, w *worker) {
+	defer close(a.detached)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		select {
+		case <-a.detach:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	if a.cfg.Attaching != nil {
+		a.cfg.Attaching()
+	}
+	w.run(ctx)
+}
+
+// endSessions returns when the agent has no session, and will begin none.
+func (a *Agent) endSessions() {
+	keepNewest(a.detach, struct{}{})
+	<-a.detached
 }
 
 // adopt continues from the state that the previous agent stored, and asks the engine what has happened since.
@@ -473,12 +508,16 @@ func (a *Agent) reconcile(ctx context.Context) {
 
 // apply starts supervisors for new processes and passes the new set on to all others.
 func (a *Agent) apply(ctx context.Context, set api.AssignmentSet) {
+	if a.closed.Load() {
+		set.Assignments = nil
+	}
 	named := map[api.ProcessID]bool{}
 	for _, as := range set.Assignments {
 		named[as.Process] = true
 		a.mu.Lock()
 		s := a.supervisors[as.Process]
 		if s != nil {
+			as.Users = a.assigned[as.Process].Users // a process keeps its namespace, whatever new ones get
 			a.assigned[as.Process] = as
 		}
 		a.mu.Unlock()

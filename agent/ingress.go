@@ -3,6 +3,8 @@ package agent
 import (
 	"context"
 	"fmt"
+	"net/netip"
+	"slices"
 	"time"
 
 	"slipway/api"
@@ -72,6 +74,7 @@ func (a *Agent) publish(ctx context.Context) {
 	fresh := time.NewTimer(certifyEvery)
 	defer fresh.Stop()
 	var table api.RouteTable
+	var unreached []netip.Prefix
 	hand := func() {
 		if doc == nil {
 			return
@@ -83,6 +86,7 @@ func (a *Agent) publish(ctx context.Context) {
 		}
 		table = next
 		a.takeEdge(&table)
+		avoid(table.Routes, unreached)
 		fresh.Reset(a.applyTable(ctx, table))
 	}
 	hand()
@@ -95,6 +99,11 @@ func (a *Agent) publish(ctx context.Context) {
 			if err := a.store.saveRoutes(doc); err != nil {
 				a.log.Error("routes not saved", "err", err)
 			}
+		case <-a.pathsChanged:
+			if now := a.cfg.Unreached(); !slices.Equal(now, unreached) {
+				unreached = now
+				hand()
+			}
 		case <-a.routerStale:
 			a.log.Warn("router serves an old table, it gets the newest again")
 			clear(a.certified) // it may have lost its certificates too
@@ -102,6 +111,20 @@ func (a *Agent) publish(ctx context.Context) {
 			hand()
 		case <-fresh.C:
 			fresh.Reset(a.certify(ctx, table))
+		}
+	}
+}
+
+// avoid takes the targets in some subnets out of the routes that have others. The last ones stay: small requests may
+// still get through, and a route without a target would mean a service that sleeps.
+func avoid(routes []api.Route, subnets []netip.Prefix) {
+	unreached := func(t api.Target) bool {
+		addr, _ := netip.ParseAddrPort(t.Addr) // the router tells of one that is wrong
+		return slices.ContainsFunc(subnets, func(s netip.Prefix) bool { return s.Contains(addr.Addr()) })
+	}
+	for i := 0; len(subnets) > 0 && i < len(routes); i++ {
+		if left := slices.DeleteFunc(slices.Clone(routes[i].Targets), unreached); len(left) > 0 {
+			routes[i].Targets = left
 		}
 	}
 }

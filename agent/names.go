@@ -27,7 +27,11 @@ func (l processNetworks) Add(ctx context.Context, a *api.Assignment) (runtime.Ne
 	if a.Grant != nil {
 		ports = a.Grant.HostPorts
 	}
-	e, err := l.net.Add(ctx, a.Process, ports...)
+	users, err := l.node.users.RangeOf(a)
+	if err != nil {
+		return runtime.Network{}, "", err
+	}
+	e, err := l.net.AddFor(ctx, a.Process, users, ports...)
 	if err != nil {
 		return runtime.Network{}, "", err
 	}

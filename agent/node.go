@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc"
 
 	"slipway/agent/build"
+	"slipway/agent/containers"
 	"slipway/agent/dns"
 	"slipway/agent/fingerprint"
 	"slipway/agent/firewall"
@@ -58,6 +59,8 @@ type Options struct {
 	// NamesFile is the file of a dns.Secondary, which answers DNS queries while no agent runs; "" for none.
 	NamesFile  string
 	Privileged bool
+	// UserNamespaces means that Runtime can give containers one.
+	UserNamespaces bool
 	// LinkLocal are the link-local addresses that processes may reach, in the format of network.ParseLinkLocal.
 	LinkLocal []string
 	// Devices are the devices that the operator offers to processes, in the format of fingerprint.ParseDevice. GPUs
@@ -66,6 +69,8 @@ type Options struct {
 	// Attributes are what else is known of the machine, and Ending receives why it ends soon. Both may be nil.
 	Attributes map[string]string
 	Ending     <-chan string
+	// Attaching is called before the first session with a server; may be nil.
+	Attaching func()
 	// Metrics is where the node registers its metrics; nil for nowhere.
 	Metrics prometheus.Registerer
 	// Record are the programs of the node whose metrics are kept.
@@ -123,11 +128,15 @@ type Node struct {
 	history     *history.Store
 	record      func(context.Context)
 	builder     *build.Builder
+	users       *containers.Users
 }
 
 // OpenNode prepares a node: it sets up the network and opens the logs.
 func OpenNode(ctx context.Context, o Options) (*Node, error) {
 	n := &Node{}
+	if o.UserNamespaces {
+		n.users = &containers.Users{Dir: filepath.Join(o.Run, "users")}
+	}
 	machine, err := o.describeMachine(ctx)
 	if err != nil {
 		return nil, err
@@ -181,11 +190,12 @@ func OpenNode(ctx context.Context, o Options) (*Node, error) {
 	n.agent, err = New(Config{
 		Dir: o.Dir, Server: o.Server, Node: machine, Ending: o.Ending, DiskTotal: total, Runtime: o.Runtime,
 		Observer: w, Builder: builds, Floating: o.floating(), WireGuard: n.network.WireGuard, Paths: n.network.Paths,
+		Unreached: n.network.Unreached, Attaching: o.Attaching,
 		Networks: processNetworks{n.network, n.locals, n}, Isolation: n.firewall, Logs: n.logs, Disks: disks,
 		Ingress: o.Ingress, Streams: &sessions{runtime: o.Runtime, logs: n.logs, drains: n.drains,
 			history: n.history, observer: w},
 		Names: n.setNames, Peers: n.setPeers, Servers: o.Servers, Drains: n.drains.Set, Collect: n.collect,
-		Privileged: o.Privileged, Metrics: o.Metrics, LogBytes: n.logs.Size, Now: time.Now, Log: o.Log,
+		Privileged: o.Privileged, Users: n.users, Metrics: o.Metrics, LogBytes: n.logs.Size, Now: time.Now, Log: o.Log,
 	})
 	if err != nil {
 		return nil, err
@@ -204,6 +214,8 @@ func (o *Options) describeMachine(ctx context.Context) (machine api.Node, err er
 	maps.Copy(machine.Attributes, o.Attributes)
 	machine.Attributes[api.AttributePrivileged] = strconv.FormatBool(o.Privileged)
 	machine.Attributes[api.AttributeFormat] = strconv.Itoa(api.NewestAgentFormat())
+	machine.Attributes[api.AttributeUserNamespaces] = strconv.FormatBool(o.UserNamespaces)
+	machine.Attributes[api.AttributeAppArmor] = strconv.FormatBool(o.Build.AppArmor != "")
 	if o.Name != "" {
 		machine.Name = o.Name
 	}
@@ -223,15 +235,21 @@ func (n *Node) collect(ctx context.Context, known map[api.ProcessID]bool) {
 	if err := n.agent.engine.Collect(ctx, known); err != nil {
 		n.agent.log.Warn("directories not collected", "err", err)
 	}
+	if err := n.users.Collect(n.agent.Assignments()); err != nil {
+		n.agent.log.Warn("ranges of user IDs not collected", "err", err)
+	}
 	if err := n.agent.strays.store.Collect(time.Now()); err != nil {
 		n.agent.log.Warn("strays not collected", "err", err)
 	}
 }
 
-// Run serves until ctx ends. Containers, networks and the router keep running.
-func (n *Node) Run(ctx context.Context) error {
+// ShutDown is that of the agent.
+func (n *Node) ShutDown(ctx context.Context) { n.agent.ShutDown(ctx) }
+
+// Run serves until outer ends. Containers, networks and the router keep running.
+func (n *Node) Run(outer context.Context) error {
 	defer n.logs.Close()
-	group, ctx := errgroup.WithContext(ctx)
+	group, ctx := errgroup.WithContext(outer)
 	group.Go(func() error { return n.agent.Run(ctx) })
 	group.Go(func() error { return n.names.Run(ctx) })
 	group.Go(func() error { n.drains.Run(ctx); return nil })
@@ -244,7 +262,7 @@ func (n *Node) Run(ctx context.Context) error {
 	group.Go(func() error { n.firewall.Run(ctx); return nil })
 	group.Go(func() error { n.watchDNS(ctx); return nil })
 	group.Go(func() error { return n.builder.Run(ctx) })
-	if err := group.Wait(); err != nil && ctx.Err() == nil {
+	if err := group.Wait(); err != nil && outer.Err() == nil {
 		return fmt.Errorf("node: %w", err)
 	}
 	return nil

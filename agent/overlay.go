@@ -146,6 +146,7 @@ func (n *Node) reportNetwork(ctx context.Context) {
 			return
 		case <-n.network.Changed():
 			keepNewest(n.agent.moved, struct{}{})
+			keepNewest(n.agent.pathsChanged, struct{}{})
 		}
 	}
 }

@@ -34,7 +34,7 @@ type worker struct {
 }
 
 // run starts a new session whenever one ends, until ctx ends.
-func (w *worker) run(ctx context.Context) error {
+func (w *worker) run(ctx context.Context) {
 	wait := 50 * time.Millisecond
 	for ctx.Err() == nil {
 		began := w.agent.now()
@@ -52,7 +52,6 @@ func (w *worker) run(ctx context.Context) error {
 		}
 		wait = min(2*wait, redialMax)
 	}
-	return nil
 }
 
 // session registers the node, attaches, and sends and receives until one of them fails.

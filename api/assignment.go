@@ -36,6 +36,8 @@ type Assignment struct {
 	Portless bool `json:"portless,omitempty"`
 	// Connections is that of ResourceInfo, for the server of a resource. With it, the node notices when that is full.
 	Connections []string `json:"connections,omitempty"`
+	// Users is nil if its users are those of the node.
+	Users *Users `json:"users,omitempty"`
 	// Purge means that the app is deleted for good: the data of the service is deleted with the process.
 	Purge bool `json:"purge,omitempty"`
 	// Volumes is the directory of the generation of its volumes, or else App.Volumes.

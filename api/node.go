@@ -1,6 +1,7 @@
 package api
 
 import (
+	"fmt"
 	"iter"
 	"maps"
 	"slices"
@@ -45,9 +46,11 @@ type Node struct {
 	Pool   PoolName          `json:"pool"`
 	Labels map[string]string `json:"labels,omitempty"`
 	// Cordoned nodes get no new processes. Draining nodes also lose their existing ones.
-	Cordoned bool       `json:"cordoned,omitempty"`
-	Draining bool       `json:"draining,omitempty"`
-	Status   NodeStatus `json:"status"`
+	Cordoned bool `json:"cordoned,omitempty"`
+	Draining bool `json:"draining,omitempty"`
+	// Rebooting means that it drains only because its machine shuts down. That ends when it is back.
+	Rebooting bool       `json:"rebooting,omitempty" since:"13"`
+	Status    NodeStatus `json:"status"`
 	// Since is when Status last changed.
 	Since time.Time `json:"since"`
 	// Problem is the agent's error message if it did not start, or ended; "" once it has started. An agent that
@@ -140,6 +143,21 @@ type DrainPlan struct {
 	Moves []DrainMove `json:"moves"`
 	// Volumes says what happens to the data in use on the node, also to those without a process.
 	Volumes []DrainVolume `json:"volumes,omitempty"`
+}
+
+// Leaving says what the drain still has to take off the node, and can; "" for nothing.
+func (p *DrainPlan) Leaving() string {
+	for _, m := range p.Moves {
+		if !m.Stays && m.Wait == "" {
+			return strings.TrimSuffix(fmt.Sprintf("%s/%s %s is still there: %s", m.App, m.Service, m.Process, m.Reason), ": ")
+		}
+	}
+	for _, v := range p.Volumes {
+		if !v.Stays {
+			return strings.TrimSuffix(fmt.Sprintf("volume %s of %s is still there: %s", v.Volume, v.App, v.Reason), ": ")
+		}
+	}
+	return ""
 }
 
 // DrainVolume is the volumes of one record, on a node that would drain.

@@ -2,19 +2,22 @@ package api
 
 import (
 	"net/netip"
+	"slices"
 	"time"
 )
 
 // ReleasesMin is the fewest releases of an app that a rack can keep.
 const ReleasesMin = 3
 
-// RackSettings are what all machines of a rack should agree on. Each has a flag of the same name, which wins on a
-// machine that has it. Zero values mean the defaults of the flags.
+// RackSettings are what all machines of a rack should agree on. Most have a flag of the same name, which wins on a
+// machine that has it. Zero values mean the defaults.
 type RackSettings struct {
 	// KeepReleases is how many releases of each app the servers keep, and KeepReleasesDays for how long.
 	KeepReleases     int `json:"keep_releases,omitempty" since:"13"`
 	KeepReleasesDays int `json:"keep_releases_days,omitempty" since:"13"`
-	RouterSettings   `json:",omitzero" since:"13"`
+	// UserNamespaces is "" for what the rack was created with.
+	UserNamespaces UserNamespaces `json:"user_namespaces,omitempty" since:"13"`
+	RouterSettings `json:",omitzero" since:"13"`
 }
 
 // RouterSettings describe the load balancers in front of the routers.
@@ -38,6 +41,8 @@ func (s *RackSettings) Check() *Error {
 			ReleasesMin)
 	case s.KeepReleasesDays < 0 || s.KeepReleasesDays > daysMax:
 		return Errorf(CodeInvalid, "keep_releases_days %d is not within 0 to %d", s.KeepReleasesDays, daysMax)
+	case !slices.Contains([]UserNamespaces{"", NamespacesAsked, NamespacesDefault, NamespacesRequired}, s.UserNamespaces):
+		return Errorf(CodeInvalid, "user_namespaces %.40q is not known; use asked, default or required", s.UserNamespaces)
 	case s.PublicHTTPS < 0 || s.PublicHTTPS > 65535:
 		return Errorf(CodeInvalid, "public_https %d is not a port; use 1 to 65535, or leave it out", s.PublicHTTPS)
 	case s.KeepAlive != 0 && s.KeepAlive < time.Second:

@@ -324,6 +324,8 @@ type SecurityContext struct {
 	ReadOnlyRootFS   bool     `json:"read_only_root_fs,omitempty"`
 	CapabilitiesDrop []string `json:"capabilities_drop,omitempty"`
 	CapabilitiesAdd  []string `json:"capabilities_add,omitempty"`
+	// DisableHostUsers says whether it runs in a user namespace; nil leaves that to the rack.
+	DisableHostUsers *bool `json:"disable_host_users,omitempty" since:"13"`
 }
 
 // Volume is a directory that outlives the process.

@@ -15,12 +15,13 @@ const (
 	formatPlaces      = 13 // the rack runs buckets, mailboxes, MongoDB and the types of AWS
 	formatDocker      = 13 // services run as under Docker, volumes start with files, and the rack tries updates
 	formatSickness    = 13 // databases are strict, have poolers, and an app that is no superuser
+	formatUsers       = 13 // processes have user namespaces
 	formatValues      = 12 // generate, variables that the rack fills, configs of the source, and logins of resources
 )
 
 // unsupported is what the format of a rack does not support yet.
 type unsupported struct {
-	alerts, autoscaling, docker, files, balancers, order, places, sickness, sleep, standbys, values, watch bool
+	alerts, autoscaling, docker, files, balancers, order, places, sickness, sleep, standbys, users, values, watch bool
 }
 
 // unsupported combines Format with the deprecated options.
@@ -37,6 +38,7 @@ func (o Options) unsupported() unsupported {
 		sickness:    before(formatSickness),
 		sleep:       before(formatSleep) || o.Awake,
 		standbys:    before(formatStandbys),
+		users:       before(formatUsers),
 		values:      before(formatValues),
 		watch:       before(formatWatch),
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/userns"
 )
 
 // ContainerState is the state of a container.
@@ -113,6 +114,9 @@ type Spec struct {
 	CapAdd  []string
 	// Privileged removes nearly all isolation. The caller decides which containers may have it.
 	Privileged bool
+	// Users is the range of IDs of its user namespace, which must own Network.NetNS; 0 for none. Files in the image and
+	// in Mounts have the same owners on the disk with and without one.
+	Users userns.Range
 	// Init runs a small init process as PID 1 to reap orphans, if the engine has one.
 	Init bool
 

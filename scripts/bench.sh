@@ -15,6 +15,7 @@ part 1-scale SLIPWAY_BENCH_SCALE ./e2e/rack TestBenchScale
 part 1-tasks SLIPWAY_BENCH_TASKS ./e2e/rack TestBenchTasks
 part 1-source SLIPWAY_BENCH_SOURCE ./e2e/rack TestBenchSource
 part 1-develop SLIPWAY_BENCH_DEVELOP ./e2e/rack TestBenchDevelop
+part 1-users SLIPWAY_BENCH_USERS ./runtime/containerd
 part 1-rebuild SLIPWAY_BENCH_REBUILD ./e2e/real TestBenchRebuild
 part 1-push SLIPWAY_BENCH_PUSH ./e2e/real TestBenchPush
 part 3-repositories SLIPWAY_BENCH_REPOSITORIES ./server/git
@@ -27,6 +28,7 @@ part 4-sim SLIPWAY_BENCH_SIM ./cmd/slipwayd/sim
 part 5-raft SLIPWAY_BENCH_RAFT ./raftstore
 part 6-paths SLIPWAY_BENCH_PATHS ./agent/router TestBenchPaths
 part 6-network SLIPWAY_BENCH_NET ./agent/network
+part 6-probes SLIPWAY_BENCH_PROBES ./agent/network TestBenchPaths
 part 6-wireguard SLIPWAY_BENCH_WIREGUARD ./agent/network TestBenchEncryption
 part 6-firewall SLIPWAY_BENCH_FIREWALL ./agent/firewall
 part 6-drains SLIPWAY_BENCH_DRAINS ./agent/logdrains

@@ -85,7 +85,7 @@ func (s *Server) openStore() (*raftstore.Store, error) {
 		if err != nil {
 			return nil, fmt.Errorf("listen for the other servers: %w", err)
 		}
-		s.link = raftlink.New(l, s.identity, epoch, s.cfg.Log)
+		s.link = raftlink.New(guarded{l, s.mayBeServer}, s.identity, epoch, s.cfg.Log)
 		transport, probe = s.link.Transport(), s.link
 	}
 	store, err := raftstore.Open(raftstore.Config{

@@ -34,6 +34,18 @@ func sourcesInUse(v *state.View) map[string]bool {
 	return keep
 }
 
+// objectsInUse adds the files of the kept release to sourcesInUse. A server fetches those only when it is asked for
+// one, because a restored rack has them nowhere.
+func objectsInUse(v *state.View) map[string]bool {
+	keep := sourcesInUse(v)
+	if release := v.Rack().Release; release != nil {
+		for _, f := range release.Files {
+			keep[f.Digest] = true
+		}
+	}
+	return keep
+}
+
 // imagesInUse returns the digests that a repository must keep, nil for all. The repository of an app keeps the images
 // of the builds that still exist, and a release that can be rolled back to keeps its build. A repository that belongs
 // to no app keeps everything.

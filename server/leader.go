@@ -154,7 +154,7 @@ func (s *Server) collect(ctx context.Context) error {
 }
 
 func (s *Server) collectOnce(ctx context.Context) {
-	freed, err := s.sources.Collect(sourcesInUse(s.store.View()), sourceGrace)
+	freed, err := s.sources.Collect(objectsInUse(s.store.View()), sourceGrace)
 	if err != nil {
 		s.cfg.Log.Warn("sources not collected", "err", err)
 	}

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
+	"slipway/api"
 	"slipway/api/machine"
 	"slipway/api/pb"
 	"slipway/internal/history"
@@ -71,6 +72,8 @@ type Config struct {
 	// Servers find each other on GossipAddr; if it is empty, this server stays alone.
 	GRPCAddr, HTTPAddr, RaftAddr, GossipAddr string
 	Version                                  string
+	// ClientHost is a second IP address with the ports of GRPCAddr and HTTPAddr, for clients outside; "" for none.
+	ClientHost string
 	// CertificateLife is how long the certificates of machines are valid; 0 means thirty days.
 	CertificateLife time.Duration
 	// AllowPrivileged accepts manifests whose services could take over their node: privileged ones, those that add
@@ -254,6 +257,7 @@ func (s *Server) openServices() (err error) {
 		Store: s.store, Secrets: processSecrets{secrets, s.authority},
 		Sources: nodeFiles{sourceFiles{s.sources, s}}, Now: time.Now, Log: s.cfg.Log,
 		Authorize: auth.AuthorizeNode, Issue: s.authority.issue, Leader: s.leaderAddr,
+		Leaving:    func(v *state.View, n *api.Node) (string, error) { return s.control.Leaving(v, n) },
 		Servers:    func() *pb.Servers { return serverAddresses(s.store.View(), s.leaderID()) },
 		StickyKeys: func() [][]byte { return s.keyring.Derive("session cookies") },
 	})
@@ -348,6 +352,10 @@ func (s *Server) listen() (err error) {
 	}
 	if s.httpListener, err = listen(s.cfg.HTTPAddr); err != nil {
 		return fmt.Errorf("listen for the registry: %w", err)
+	}
+	if s.cfg.ClientHost != "" {
+		s.grpcListener = alsoAt(s.grpcListener, s.cfg.ClientHost, s.cfg.Log)
+		s.httpListener = alsoAt(s.httpListener, s.cfg.ClientHost, s.cfg.Log)
 	}
 	return nil
 }

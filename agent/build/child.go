@@ -29,6 +29,7 @@ type childConfig struct {
 	Socket   string         `json:"socket"`
 	Registry Registry       `json:"registry"`
 	Cgroup   string         `json:"cgroup"`
+	AppArmor string         `json:"apparmor"`
 	CacheMax api.Bytes      `json:"cache_max"`
 	Deny     []netip.Prefix `json:"deny,omitempty"`
 }

@@ -43,6 +43,8 @@ type Config struct {
 	// Cgroup is the parent of all build steps, for example "slipway-build". It belongs to this
 	// Builder alone.
 	Cgroup string
+	// AppArmor is the loaded profile that confines the steps; "" for none.
+	AppArmor string
 	// Memory limits all steps of all builds together.
 	Memory api.Bytes
 	// Tasks limits the processes and threads of all steps of all builds together.

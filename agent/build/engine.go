@@ -124,6 +124,7 @@ func workerOptions(c childConfig, hosts docker.RegistryHosts, steps network.Prov
 		ProcessMode:         oci.ProcessSandbox,
 		DefaultCgroupParent: c.Cgroup,
 		ResourceMonitor:     opt.ResourceMonitor,
+		ApparmorProfile:     c.AppArmor,
 	}, opt.NetworkProviders)
 	if err != nil {
 		return opt, err

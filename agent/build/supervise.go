@@ -48,6 +48,7 @@ func startChild(ctx context.Context, c Config) (*child, error) {
 	}
 	config, err := json.Marshal(childConfig{
 		Root: c.engineDir(), Socket: c.socket(), Registry: c.Registry, Cgroup: c.Cgroup, CacheMax: c.CacheMax, Deny: c.Deny,
+		AppArmor: c.AppArmor,
 	})
 	if err != nil {
 		return nil, err

@@ -54,6 +54,7 @@ type Config struct {
 	DeviceNodes func(instance string) []string
 	// Privileged allows privileged containers and added capabilities. The operator of the pool decides.
 	Privileged bool
+	Users      *Users
 	Log        *slog.Logger // may be nil
 }
 
@@ -163,6 +164,9 @@ func (c *Engine) spec(ctx context.Context, a *api.Assignment) (runtime.Spec, err
 				"or remove %s from the manifest", a.Service, strings.Join(asked, " and "))
 	}
 	s.Privileged, s.CapAdd = a.Spec.Privileged, a.Spec.Security.CapabilitiesAdd
+	if s.Users, err = c.Users.RangeOf(a); err != nil {
+		return s, err
+	}
 	setProcess(&s, a)
 	s.Devices, s.Withheld = c.devices(a.Grant), c.withheld(a.Grant)
 	if s.Files, err = files(a, a.Spec.Files); err != nil {

@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"slipway/api"
+	"slipway/internal/userns"
 )
 
 // linksMax limits the symbolic links in a path, like the kernel does.
@@ -184,7 +185,11 @@ func addFile(root *os.Root, out *tar.Writer, name, as string) error {
 	if err != nil {
 		return err
 	}
-	h.Name = as
+	ids, err := usersOf(root)
+	if err != nil {
+		return err
+	}
+	h.Name, h.Uid, h.Gid = as, ids.Inside(uint32(h.Uid)), ids.Inside(uint32(h.Gid))
 	if err := out.WriteHeader(h); err != nil || content == nil {
 		return err
 	}
@@ -195,6 +200,23 @@ func addFile(root *os.Root, out *tar.Writer, name, as string) error {
 
 // copyIn unpacks a tar archive into a directory of the process.
 func copyIn(root *os.Root, to string, from io.Reader) error {
+	ids, err := usersOf(root)
+	if err != nil {
+		return err
+	}
+	return ids.AsRoot(func() error { return unpackAll(root, to, from) })
+}
+
+// usersOf returns the IDs of the user namespace of a process, by its root directory.
+func usersOf(root *os.Root) (userns.Range, error) {
+	info, err := root.Stat(".")
+	if err != nil {
+		return 0, err
+	}
+	return userns.OfRoot(info), nil
+}
+
+func unpackAll(root *os.Root, to string, from io.Reader) error {
 	target, err := resolve(root, to, true)
 	if err == nil {
 		err = makeDirs(root, target, 0o755)

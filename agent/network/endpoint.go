@@ -17,14 +17,22 @@ import (
 	"golang.org/x/sys/unix"
 
 	"slipway/api"
+	"slipway/internal/userns"
 )
 
 // Add creates the network of a process, or returns the existing one, and publishes ports of the node to it. On an
 // error, it removes everything again.
 func (n *Network) Add(ctx context.Context, id api.ProcessID, ports ...api.HostPort) (Endpoint, error) {
+	return n.AddFor(ctx, id, 0, ports...)
+}
+
+// AddFor is Add for a process with a user namespace. A new one with those IDs owns the network.
+func (n *Network) AddFor(
+	ctx context.Context, id api.ProcessID, users userns.Range, ports ...api.HostPort,
+) (Endpoint, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	e, err := n.add(ctx, id)
+	e, err := n.add(ctx, id, users)
 	if err == nil {
 		err = n.publish(ctx, id, e.Addr, ports)
 	}
@@ -34,7 +42,7 @@ func (n *Network) Add(ctx context.Context, id api.ProcessID, ports ...api.HostPo
 	return e, nil
 }
 
-func (n *Network) add(ctx context.Context, id api.ProcessID) (Endpoint, error) {
+func (n *Network) add(ctx context.Context, id api.ProcessID, users userns.Range) (Endpoint, error) {
 	path := filepath.Join(n.namespaces(), string(id))
 	e := Endpoint{NetNS: path, Gateway: n.Gateway(), Hostname: string(id)}
 	// An existing network may be incomplete, because the agent was killed while it created it. If it has an address,
@@ -50,7 +58,10 @@ func (n *Network) add(ctx context.Context, id api.ProcessID) (Endpoint, error) {
 	if err != nil {
 		return Endpoint{}, err
 	}
-	if err := n.connect(path, vethName(id), addr); err != nil {
+	if err = createNamespace(path, users); err == nil {
+		err = n.connect(path, vethName(id), addr)
+	}
+	if err != nil {
 		return Endpoint{}, fmt.Errorf("network of process %s: %w", id, err)
 	}
 	if err := n.saveLast(addr); err != nil {
@@ -142,11 +153,8 @@ func vethName(id api.ProcessID) string {
 	return fmt.Sprintf("slv%011x", h.Sum64()>>20)
 }
 
-// connect creates the namespace at path and a veth pair between it and the bridge.
+// connect creates a veth pair between the namespace at path and the bridge.
 func (n *Network) connect(path, veth string, addr netip.Addr) error {
-	if err := createNamespace(path); err != nil {
-		return err
-	}
 	bridge, err := netlink.LinkByName(n.bridge)
 	if err != nil {
 		return fmt.Errorf("bridge %s: %w", n.bridge, err)
@@ -212,13 +220,21 @@ func (n *Network) finish(path, veth string, addr netip.Addr) error {
 }
 
 // createNamespace creates a network namespace and bind-mounts it at path.
-func createNamespace(path string) error {
+func createNamespace(path string, users userns.Range) error {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL, 0o444)
 	if err != nil {
 		return fmt.Errorf("create namespace: %w", err)
 	}
 	f.Close()
-	made, err := ns.TempNetNS()
+	var made interface {
+		Fd() uintptr
+		Close() error
+	}
+	if users == 0 {
+		made, err = ns.TempNetNS()
+	} else {
+		made, err = users.NewNetwork()
+	}
 	if err != nil {
 		return fmt.Errorf("create namespace: %w", err)
 	}

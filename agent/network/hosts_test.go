@@ -78,7 +78,7 @@ func peersOf(hosts []*host) (out []Peer) {
 // namespace creates a network namespace, and removes it after the test.
 func namespace(t *testing.T, path string) string {
 	t.Helper()
-	if err := createNamespace(path); err != nil {
+	if err := createNamespace(path, 0); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {

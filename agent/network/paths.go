@@ -3,6 +3,7 @@ package network
 import (
 	"cmp"
 	"maps"
+	"net/netip"
 	"reflect"
 	"slices"
 	"time"
@@ -113,6 +114,22 @@ func (w *pathWatch) makeRoom(now time.Time) bool {
 
 // Paths returns what the node knows of the ways to its peers; nil if that is nothing yet.
 func (n *Network) Paths() *api.Paths { return n.pathReport.Load() }
+
+// Unreached returns the subnets of the peers to which the way is broken.
+func (n *Network) Unreached() (subnets []netip.Prefix) {
+	paths := n.Paths()
+	if paths == nil {
+		return nil
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, p := range n.peers {
+		if slices.ContainsFunc(paths.Broken, func(b api.BrokenPath) bool { return string(b.To) == p.Node }) {
+			subnets = append(subnets, p.Subnet)
+		}
+	}
+	return subnets
+}
 
 // testPaths sends some peers a packet of full size on the route that processes use, and a small one if that is lost.
 // An encrypted network has the sessions of WireGuard instead.

@@ -123,7 +123,7 @@ func outsider(t *testing.T) (ns, node, own string) {
 		return netip.AddrFrom4([4]byte(binary.BigEndian.AppendUint32(nil, network+host))).String()
 	}
 	ns, node, own = filepath.Join(t.TempDir(), "outside"), address(1), address(2)
-	if err := createNamespace(ns); err != nil {
+	if err := createNamespace(ns, 0); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {

@@ -14,6 +14,7 @@ import (
 
 	"slipway/api"
 	"slipway/internal/filetree"
+	"slipway/internal/userns"
 )
 
 // keptMax limits what a node keeps for one app. No quota counts it.
@@ -33,12 +34,29 @@ func (s Store) Keep(app api.AppName, id api.ProcessID, l Layer, all []api.Stray)
 			room, err = room+one.Size, fmt.Errorf("a node keeps at most %s of an app", keptMax)
 		}
 		if err == nil {
-			err = errors.Join(link(filepath.Join(l.Written, one.Path), filepath.Join(dir, one.Path)), syncDisk(dir))
+			err = errors.Join(link(filepath.Join(l.Written, one.Path), filepath.Join(dir, one.Path)), unshift(dir, l.Written),
+				syncDisk(dir))
 		}
 		if err != nil {
 			all[i].Lost = fmt.Sprintf("%.200s", err)
 		}
 	}
+}
+
+// unshift gives what was kept of a container with a user namespace the owners that it had in there, as in a volume.
+func unshift(dir, written string) error {
+	root, err := os.Stat(written)
+	if err != nil || userns.OfRoot(root) == 0 {
+		return err
+	}
+	ids := userns.OfRoot(root)
+	return filepath.Walk(dir, func(name string, info fs.FileInfo, err error) error {
+		if err != nil {
+			return err
+		}
+		owner := info.Sys().(*syscall.Stat_t)
+		return os.Lchown(name, ids.Inside(owner.Uid), ids.Inside(owner.Gid))
+	})
 }
 
 // Place gives a stray another name. of is APP/PROCESS.

@@ -110,8 +110,8 @@ func (c *Conn) useLocked(addr string, conn *grpc.ClientConn) {
 	c.addr, c.conn = addr, conn
 }
 
-// follow connects to the server that another has named as the leader.
-func (c *Conn) follow(addr string) (err error) {
+// Follow connects to the server that another has named as the leader. Calls do that by themselves, but streams do not.
+func (c *Conn) Follow(addr string) (err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if addr != c.addr {
@@ -173,7 +173,7 @@ func (c *Conn) Invoke(ctx context.Context, method string, args, reply any, opts 
 		switch code := status.Code(err); {
 		case code == codes.Aborted && len(to) > 0 && redirects < redirectsMax:
 			redirects++
-			if err := c.follow(to[0]); err != nil {
+			if err := c.Follow(to[0]); err != nil {
 				return err
 			}
 		case code == codes.Unavailable && ctx.Err() == nil && time.Since(began) < retryMax && c.next(addr):

@@ -23,6 +23,151 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type ShutDownRequest_Step int32
+
+const (
+	ShutDownRequest_DRAIN ShutDownRequest_Step = 0 // what can move to other nodes does
+	ShutDownRequest_STOP  ShutDownRequest_Step = 1 // the rest stops
+	ShutDownRequest_GONE  ShutDownRequest_Step = 2 // the node is down; its agent has ended its session
+)
+
+// Enum value maps for ShutDownRequest_Step.
+var (
+	ShutDownRequest_Step_name = map[int32]string{
+		0: "DRAIN",
+		1: "STOP",
+		2: "GONE",
+	}
+	ShutDownRequest_Step_value = map[string]int32{
+		"DRAIN": 0,
+		"STOP":  1,
+		"GONE":  2,
+	}
+)
+
+func (x ShutDownRequest_Step) Enum() *ShutDownRequest_Step {
+	p := new(ShutDownRequest_Step)
+	*p = x
+	return p
+}
+
+func (x ShutDownRequest_Step) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ShutDownRequest_Step) Descriptor() protoreflect.EnumDescriptor {
+	return file_agent_proto_enumTypes[0].Descriptor()
+}
+
+func (ShutDownRequest_Step) Type() protoreflect.EnumType {
+	return &file_agent_proto_enumTypes[0]
+}
+
+func (x ShutDownRequest_Step) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ShutDownRequest_Step.Descriptor instead.
+func (ShutDownRequest_Step) EnumDescriptor() ([]byte, []int) {
+	return file_agent_proto_rawDescGZIP(), []int{0, 0}
+}
+
+type ShutDownRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Step          ShutDownRequest_Step   `protobuf:"varint,2,opt,name=step,proto3,enum=slipway.v1.ShutDownRequest_Step" json:"step,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ShutDownRequest) Reset() {
+	*x = ShutDownRequest{}
+	mi := &file_agent_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ShutDownRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ShutDownRequest) ProtoMessage() {}
+
+func (x *ShutDownRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ShutDownRequest.ProtoReflect.Descriptor instead.
+func (*ShutDownRequest) Descriptor() ([]byte, []int) {
+	return file_agent_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *ShutDownRequest) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *ShutDownRequest) GetStep() ShutDownRequest_Step {
+	if x != nil {
+		return x.Step
+	}
+	return ShutDownRequest_DRAIN
+}
+
+type ShutDownReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Waits         string                 `protobuf:"bytes,1,opt,name=waits,proto3" json:"waits,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ShutDownReply) Reset() {
+	*x = ShutDownReply{}
+	mi := &file_agent_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ShutDownReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ShutDownReply) ProtoMessage() {}
+
+func (x *ShutDownReply) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ShutDownReply.ProtoReflect.Descriptor instead.
+func (*ShutDownReply) Descriptor() ([]byte, []int) {
+	return file_agent_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ShutDownReply) GetWaits() string {
+	if x != nil {
+		return x.Waits
+	}
+	return ""
+}
+
 type RegisterRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          []byte                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`          // api.Node
@@ -33,7 +178,7 @@ type RegisterRequest struct {
 
 func (x *RegisterRequest) Reset() {
 	*x = RegisterRequest{}
-	mi := &file_agent_proto_msgTypes[0]
+	mi := &file_agent_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -45,7 +190,7 @@ func (x *RegisterRequest) String() string {
 func (*RegisterRequest) ProtoMessage() {}
 
 func (x *RegisterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[0]
+	mi := &file_agent_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -58,7 +203,7 @@ func (x *RegisterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterRequest.ProtoReflect.Descriptor instead.
 func (*RegisterRequest) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{0}
+	return file_agent_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *RegisterRequest) GetNode() []byte {
@@ -90,7 +235,7 @@ type RegisterReply struct {
 
 func (x *RegisterReply) Reset() {
 	*x = RegisterReply{}
-	mi := &file_agent_proto_msgTypes[1]
+	mi := &file_agent_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -102,7 +247,7 @@ func (x *RegisterReply) String() string {
 func (*RegisterReply) ProtoMessage() {}
 
 func (x *RegisterReply) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[1]
+	mi := &file_agent_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -115,7 +260,7 @@ func (x *RegisterReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterReply.ProtoReflect.Descriptor instead.
 func (*RegisterReply) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{1}
+	return file_agent_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *RegisterReply) GetRack() string {
@@ -186,7 +331,7 @@ type AgentMessage struct {
 
 func (x *AgentMessage) Reset() {
 	*x = AgentMessage{}
-	mi := &file_agent_proto_msgTypes[2]
+	mi := &file_agent_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -198,7 +343,7 @@ func (x *AgentMessage) String() string {
 func (*AgentMessage) ProtoMessage() {}
 
 func (x *AgentMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[2]
+	mi := &file_agent_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -211,7 +356,7 @@ func (x *AgentMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgentMessage.ProtoReflect.Descriptor instead.
 func (*AgentMessage) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{2}
+	return file_agent_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *AgentMessage) GetKind() isAgentMessage_Kind {
@@ -316,7 +461,7 @@ type Statuses struct {
 
 func (x *Statuses) Reset() {
 	*x = Statuses{}
-	mi := &file_agent_proto_msgTypes[3]
+	mi := &file_agent_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -328,7 +473,7 @@ func (x *Statuses) String() string {
 func (*Statuses) ProtoMessage() {}
 
 func (x *Statuses) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[3]
+	mi := &file_agent_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -341,7 +486,7 @@ func (x *Statuses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Statuses.ProtoReflect.Descriptor instead.
 func (*Statuses) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{3}
+	return file_agent_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Statuses) GetSeq() uint64 {
@@ -378,7 +523,7 @@ type ServerMessage struct {
 
 func (x *ServerMessage) Reset() {
 	*x = ServerMessage{}
-	mi := &file_agent_proto_msgTypes[4]
+	mi := &file_agent_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -390,7 +535,7 @@ func (x *ServerMessage) String() string {
 func (*ServerMessage) ProtoMessage() {}
 
 func (x *ServerMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[4]
+	mi := &file_agent_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -403,7 +548,7 @@ func (x *ServerMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerMessage.ProtoReflect.Descriptor instead.
 func (*ServerMessage) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{4}
+	return file_agent_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ServerMessage) GetKind() isServerMessage_Kind {
@@ -566,7 +711,7 @@ type AssignmentSet struct {
 
 func (x *AssignmentSet) Reset() {
 	*x = AssignmentSet{}
-	mi := &file_agent_proto_msgTypes[5]
+	mi := &file_agent_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -578,7 +723,7 @@ func (x *AssignmentSet) String() string {
 func (*AssignmentSet) ProtoMessage() {}
 
 func (x *AssignmentSet) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[5]
+	mi := &file_agent_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -591,7 +736,7 @@ func (x *AssignmentSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignmentSet.ProtoReflect.Descriptor instead.
 func (*AssignmentSet) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{5}
+	return file_agent_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *AssignmentSet) GetVersion() uint64 {
@@ -634,7 +779,7 @@ type Routes struct {
 
 func (x *Routes) Reset() {
 	*x = Routes{}
-	mi := &file_agent_proto_msgTypes[6]
+	mi := &file_agent_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -646,7 +791,7 @@ func (x *Routes) String() string {
 func (*Routes) ProtoMessage() {}
 
 func (x *Routes) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[6]
+	mi := &file_agent_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -659,7 +804,7 @@ func (x *Routes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Routes.ProtoReflect.Descriptor instead.
 func (*Routes) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{6}
+	return file_agent_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Routes) GetVersion() uint64 {
@@ -696,7 +841,7 @@ type Names struct {
 
 func (x *Names) Reset() {
 	*x = Names{}
-	mi := &file_agent_proto_msgTypes[7]
+	mi := &file_agent_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -708,7 +853,7 @@ func (x *Names) String() string {
 func (*Names) ProtoMessage() {}
 
 func (x *Names) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[7]
+	mi := &file_agent_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -721,7 +866,7 @@ func (x *Names) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Names.ProtoReflect.Descriptor instead.
 func (*Names) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{7}
+	return file_agent_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Names) GetChange() bool {
@@ -757,7 +902,7 @@ type Name struct {
 
 func (x *Name) Reset() {
 	*x = Name{}
-	mi := &file_agent_proto_msgTypes[8]
+	mi := &file_agent_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -769,7 +914,7 @@ func (x *Name) String() string {
 func (*Name) ProtoMessage() {}
 
 func (x *Name) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[8]
+	mi := &file_agent_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -782,7 +927,7 @@ func (x *Name) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Name.ProtoReflect.Descriptor instead.
 func (*Name) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{8}
+	return file_agent_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Name) GetName() string {
@@ -819,7 +964,7 @@ type Peers struct {
 
 func (x *Peers) Reset() {
 	*x = Peers{}
-	mi := &file_agent_proto_msgTypes[9]
+	mi := &file_agent_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -831,7 +976,7 @@ func (x *Peers) String() string {
 func (*Peers) ProtoMessage() {}
 
 func (x *Peers) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[9]
+	mi := &file_agent_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -844,7 +989,7 @@ func (x *Peers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Peers.ProtoReflect.Descriptor instead.
 func (*Peers) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{9}
+	return file_agent_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Peers) GetChange() bool {
@@ -877,7 +1022,7 @@ type PeerList struct {
 
 func (x *PeerList) Reset() {
 	*x = PeerList{}
-	mi := &file_agent_proto_msgTypes[10]
+	mi := &file_agent_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -889,7 +1034,7 @@ func (x *PeerList) String() string {
 func (*PeerList) ProtoMessage() {}
 
 func (x *PeerList) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[10]
+	mi := &file_agent_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -902,7 +1047,7 @@ func (x *PeerList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerList.ProtoReflect.Descriptor instead.
 func (*PeerList) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{10}
+	return file_agent_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *PeerList) GetPeer() []*Peer {
@@ -926,7 +1071,7 @@ type Peer struct {
 
 func (x *Peer) Reset() {
 	*x = Peer{}
-	mi := &file_agent_proto_msgTypes[11]
+	mi := &file_agent_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -938,7 +1083,7 @@ func (x *Peer) String() string {
 func (*Peer) ProtoMessage() {}
 
 func (x *Peer) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[11]
+	mi := &file_agent_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -951,7 +1096,7 @@ func (x *Peer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Peer.ProtoReflect.Descriptor instead.
 func (*Peer) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{11}
+	return file_agent_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Peer) GetNode() string {
@@ -1007,7 +1152,7 @@ type Isolation struct {
 
 func (x *Isolation) Reset() {
 	*x = Isolation{}
-	mi := &file_agent_proto_msgTypes[12]
+	mi := &file_agent_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1019,7 +1164,7 @@ func (x *Isolation) String() string {
 func (*Isolation) ProtoMessage() {}
 
 func (x *Isolation) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[12]
+	mi := &file_agent_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1032,7 +1177,7 @@ func (x *Isolation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Isolation.ProtoReflect.Descriptor instead.
 func (*Isolation) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{12}
+	return file_agent_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Isolation) GetPolicy() []byte {
@@ -1059,7 +1204,7 @@ type Servers struct {
 
 func (x *Servers) Reset() {
 	*x = Servers{}
-	mi := &file_agent_proto_msgTypes[13]
+	mi := &file_agent_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1071,7 +1216,7 @@ func (x *Servers) String() string {
 func (*Servers) ProtoMessage() {}
 
 func (x *Servers) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[13]
+	mi := &file_agent_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1084,7 +1229,7 @@ func (x *Servers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Servers.ProtoReflect.Descriptor instead.
 func (*Servers) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{13}
+	return file_agent_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Servers) GetServer() []*ServerAddress {
@@ -1104,7 +1249,7 @@ type Drains struct {
 
 func (x *Drains) Reset() {
 	*x = Drains{}
-	mi := &file_agent_proto_msgTypes[14]
+	mi := &file_agent_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1116,7 +1261,7 @@ func (x *Drains) String() string {
 func (*Drains) ProtoMessage() {}
 
 func (x *Drains) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[14]
+	mi := &file_agent_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1129,7 +1274,7 @@ func (x *Drains) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drains.ProtoReflect.Descriptor instead.
 func (*Drains) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{14}
+	return file_agent_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Drains) GetDrain() [][]byte {
@@ -1149,7 +1294,7 @@ type ServerAddress struct {
 
 func (x *ServerAddress) Reset() {
 	*x = ServerAddress{}
-	mi := &file_agent_proto_msgTypes[15]
+	mi := &file_agent_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1161,7 +1306,7 @@ func (x *ServerAddress) String() string {
 func (*ServerAddress) ProtoMessage() {}
 
 func (x *ServerAddress) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[15]
+	mi := &file_agent_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1174,7 +1319,7 @@ func (x *ServerAddress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerAddress.ProtoReflect.Descriptor instead.
 func (*ServerAddress) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{15}
+	return file_agent_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ServerAddress) GetAddr() string {
@@ -1200,7 +1345,7 @@ type FetchSourceRequest struct {
 
 func (x *FetchSourceRequest) Reset() {
 	*x = FetchSourceRequest{}
-	mi := &file_agent_proto_msgTypes[16]
+	mi := &file_agent_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1212,7 +1357,7 @@ func (x *FetchSourceRequest) String() string {
 func (*FetchSourceRequest) ProtoMessage() {}
 
 func (x *FetchSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[16]
+	mi := &file_agent_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1225,7 +1370,7 @@ func (x *FetchSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchSourceRequest.ProtoReflect.Descriptor instead.
 func (*FetchSourceRequest) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{16}
+	return file_agent_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *FetchSourceRequest) GetDigest() string {
@@ -1244,7 +1389,7 @@ type Chunk struct {
 
 func (x *Chunk) Reset() {
 	*x = Chunk{}
-	mi := &file_agent_proto_msgTypes[17]
+	mi := &file_agent_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1256,7 +1401,7 @@ func (x *Chunk) String() string {
 func (*Chunk) ProtoMessage() {}
 
 func (x *Chunk) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[17]
+	mi := &file_agent_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1269,7 +1414,7 @@ func (x *Chunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Chunk.ProtoReflect.Descriptor instead.
 func (*Chunk) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{17}
+	return file_agent_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Chunk) GetData() []byte {
@@ -1288,7 +1433,7 @@ type IssueCertificateRequest struct {
 
 func (x *IssueCertificateRequest) Reset() {
 	*x = IssueCertificateRequest{}
-	mi := &file_agent_proto_msgTypes[18]
+	mi := &file_agent_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1300,7 +1445,7 @@ func (x *IssueCertificateRequest) String() string {
 func (*IssueCertificateRequest) ProtoMessage() {}
 
 func (x *IssueCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[18]
+	mi := &file_agent_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1313,7 +1458,7 @@ func (x *IssueCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueCertificateRequest.ProtoReflect.Descriptor instead.
 func (*IssueCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{18}
+	return file_agent_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *IssueCertificateRequest) GetHost() []string {
@@ -1332,7 +1477,7 @@ type GetCertificateRequest struct {
 
 func (x *GetCertificateRequest) Reset() {
 	*x = GetCertificateRequest{}
-	mi := &file_agent_proto_msgTypes[19]
+	mi := &file_agent_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1344,7 +1489,7 @@ func (x *GetCertificateRequest) String() string {
 func (*GetCertificateRequest) ProtoMessage() {}
 
 func (x *GetCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[19]
+	mi := &file_agent_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1357,7 +1502,7 @@ func (x *GetCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCertificateRequest.ProtoReflect.Descriptor instead.
 func (*GetCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{19}
+	return file_agent_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *GetCertificateRequest) GetId() string {
@@ -1376,7 +1521,7 @@ type IssueCertificateReply struct {
 
 func (x *IssueCertificateReply) Reset() {
 	*x = IssueCertificateReply{}
-	mi := &file_agent_proto_msgTypes[20]
+	mi := &file_agent_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1388,7 +1533,7 @@ func (x *IssueCertificateReply) String() string {
 func (*IssueCertificateReply) ProtoMessage() {}
 
 func (x *IssueCertificateReply) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[20]
+	mi := &file_agent_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1401,7 +1546,7 @@ func (x *IssueCertificateReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueCertificateReply.ProtoReflect.Descriptor instead.
 func (*IssueCertificateReply) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{20}
+	return file_agent_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *IssueCertificateReply) GetPem() []byte {
@@ -1416,7 +1561,16 @@ var File_agent_proto protoreflect.FileDescriptor
 const file_agent_proto_rawDesc = "" +
 	"\n" +
 	"\vagent.proto\x12\n" +
-	"slipway.v1\x1a\rcontrol.proto\"A\n" +
+	"slipway.v1\x1a\rcontrol.proto\"\x82\x01\n" +
+	"\x0fShutDownRequest\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x124\n" +
+	"\x04step\x18\x02 \x01(\x0e2 .slipway.v1.ShutDownRequest.StepR\x04step\"%\n" +
+	"\x04Step\x12\t\n" +
+	"\x05DRAIN\x10\x00\x12\b\n" +
+	"\x04STOP\x10\x01\x12\b\n" +
+	"\x04GONE\x10\x02\"%\n" +
+	"\rShutDownReply\x12\x14\n" +
+	"\x05waits\x18\x01 \x01(\tR\x05waits\"A\n" +
 	"\x0fRegisterRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\fR\x04node\x12\x1a\n" +
 	"\bprotocol\x18\x02 \x01(\rR\bprotocol\"\xcb\x01\n" +
@@ -1509,14 +1663,15 @@ const file_agent_proto_rawDesc = "" +
 	"\x15GetCertificateRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\")\n" +
 	"\x15IssueCertificateReply\x12\x10\n" +
-	"\x03pem\x18\x01 \x01(\fR\x03pem2\xbb\x03\n" +
+	"\x03pem\x18\x01 \x01(\fR\x03pem2\xff\x03\n" +
 	"\x06Agents\x12B\n" +
 	"\bRegister\x12\x1b.slipway.v1.RegisterRequest\x1a\x19.slipway.v1.RegisterReply\x12A\n" +
 	"\x06Attach\x12\x18.slipway.v1.AgentMessage\x1a\x19.slipway.v1.ServerMessage(\x010\x01\x122\n" +
 	"\x06Tunnel\x12\x11.slipway.v1.Frame\x1a\x11.slipway.v1.Frame(\x010\x01\x12B\n" +
 	"\vFetchSource\x12\x1e.slipway.v1.FetchSourceRequest\x1a\x11.slipway.v1.Chunk0\x01\x12Z\n" +
 	"\x10IssueCertificate\x12#.slipway.v1.IssueCertificateRequest\x1a!.slipway.v1.IssueCertificateReply\x12V\n" +
-	"\x0eGetCertificate\x12!.slipway.v1.GetCertificateRequest\x1a!.slipway.v1.IssueCertificateReplyB\x10Z\x0eslipway/api/pbb\x06proto3"
+	"\x0eGetCertificate\x12!.slipway.v1.GetCertificateRequest\x1a!.slipway.v1.IssueCertificateReply\x12B\n" +
+	"\bShutDown\x12\x1b.slipway.v1.ShutDownRequest\x1a\x19.slipway.v1.ShutDownReplyB\x10Z\x0eslipway/api/pbb\x06proto3"
 
 var (
 	file_agent_proto_rawDescOnce sync.Once
@@ -1530,65 +1685,72 @@ func file_agent_proto_rawDescGZIP() []byte {
 	return file_agent_proto_rawDescData
 }
 
-var file_agent_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_agent_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_agent_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_agent_proto_goTypes = []any{
-	(*RegisterRequest)(nil),         // 0: slipway.v1.RegisterRequest
-	(*RegisterReply)(nil),           // 1: slipway.v1.RegisterReply
-	(*AgentMessage)(nil),            // 2: slipway.v1.AgentMessage
-	(*Statuses)(nil),                // 3: slipway.v1.Statuses
-	(*ServerMessage)(nil),           // 4: slipway.v1.ServerMessage
-	(*AssignmentSet)(nil),           // 5: slipway.v1.AssignmentSet
-	(*Routes)(nil),                  // 6: slipway.v1.Routes
-	(*Names)(nil),                   // 7: slipway.v1.Names
-	(*Name)(nil),                    // 8: slipway.v1.Name
-	(*Peers)(nil),                   // 9: slipway.v1.Peers
-	(*PeerList)(nil),                // 10: slipway.v1.PeerList
-	(*Peer)(nil),                    // 11: slipway.v1.Peer
-	(*Isolation)(nil),               // 12: slipway.v1.Isolation
-	(*Servers)(nil),                 // 13: slipway.v1.Servers
-	(*Drains)(nil),                  // 14: slipway.v1.Drains
-	(*ServerAddress)(nil),           // 15: slipway.v1.ServerAddress
-	(*FetchSourceRequest)(nil),      // 16: slipway.v1.FetchSourceRequest
-	(*Chunk)(nil),                   // 17: slipway.v1.Chunk
-	(*IssueCertificateRequest)(nil), // 18: slipway.v1.IssueCertificateRequest
-	(*GetCertificateRequest)(nil),   // 19: slipway.v1.GetCertificateRequest
-	(*IssueCertificateReply)(nil),   // 20: slipway.v1.IssueCertificateReply
-	nil,                             // 21: slipway.v1.Statuses.ProcessEntry
-	(*Open)(nil),                    // 22: slipway.v1.Open
-	(*Frame)(nil),                   // 23: slipway.v1.Frame
+	(ShutDownRequest_Step)(0),       // 0: slipway.v1.ShutDownRequest.Step
+	(*ShutDownRequest)(nil),         // 1: slipway.v1.ShutDownRequest
+	(*ShutDownReply)(nil),           // 2: slipway.v1.ShutDownReply
+	(*RegisterRequest)(nil),         // 3: slipway.v1.RegisterRequest
+	(*RegisterReply)(nil),           // 4: slipway.v1.RegisterReply
+	(*AgentMessage)(nil),            // 5: slipway.v1.AgentMessage
+	(*Statuses)(nil),                // 6: slipway.v1.Statuses
+	(*ServerMessage)(nil),           // 7: slipway.v1.ServerMessage
+	(*AssignmentSet)(nil),           // 8: slipway.v1.AssignmentSet
+	(*Routes)(nil),                  // 9: slipway.v1.Routes
+	(*Names)(nil),                   // 10: slipway.v1.Names
+	(*Name)(nil),                    // 11: slipway.v1.Name
+	(*Peers)(nil),                   // 12: slipway.v1.Peers
+	(*PeerList)(nil),                // 13: slipway.v1.PeerList
+	(*Peer)(nil),                    // 14: slipway.v1.Peer
+	(*Isolation)(nil),               // 15: slipway.v1.Isolation
+	(*Servers)(nil),                 // 16: slipway.v1.Servers
+	(*Drains)(nil),                  // 17: slipway.v1.Drains
+	(*ServerAddress)(nil),           // 18: slipway.v1.ServerAddress
+	(*FetchSourceRequest)(nil),      // 19: slipway.v1.FetchSourceRequest
+	(*Chunk)(nil),                   // 20: slipway.v1.Chunk
+	(*IssueCertificateRequest)(nil), // 21: slipway.v1.IssueCertificateRequest
+	(*GetCertificateRequest)(nil),   // 22: slipway.v1.GetCertificateRequest
+	(*IssueCertificateReply)(nil),   // 23: slipway.v1.IssueCertificateReply
+	nil,                             // 24: slipway.v1.Statuses.ProcessEntry
+	(*Open)(nil),                    // 25: slipway.v1.Open
+	(*Frame)(nil),                   // 26: slipway.v1.Frame
 }
 var file_agent_proto_depIdxs = []int32{
-	3,  // 0: slipway.v1.AgentMessage.statuses:type_name -> slipway.v1.Statuses
-	21, // 1: slipway.v1.Statuses.process:type_name -> slipway.v1.Statuses.ProcessEntry
-	5,  // 2: slipway.v1.ServerMessage.assignments:type_name -> slipway.v1.AssignmentSet
-	6,  // 3: slipway.v1.ServerMessage.routes:type_name -> slipway.v1.Routes
-	22, // 4: slipway.v1.ServerMessage.open:type_name -> slipway.v1.Open
-	7,  // 5: slipway.v1.ServerMessage.names:type_name -> slipway.v1.Names
-	9,  // 6: slipway.v1.ServerMessage.peers:type_name -> slipway.v1.Peers
-	13, // 7: slipway.v1.ServerMessage.servers:type_name -> slipway.v1.Servers
-	14, // 8: slipway.v1.ServerMessage.drains:type_name -> slipway.v1.Drains
-	12, // 9: slipway.v1.ServerMessage.isolation:type_name -> slipway.v1.Isolation
-	8,  // 10: slipway.v1.Names.name:type_name -> slipway.v1.Name
-	11, // 11: slipway.v1.PeerList.peer:type_name -> slipway.v1.Peer
-	7,  // 12: slipway.v1.Isolation.addresses:type_name -> slipway.v1.Names
-	15, // 13: slipway.v1.Servers.server:type_name -> slipway.v1.ServerAddress
-	0,  // 14: slipway.v1.Agents.Register:input_type -> slipway.v1.RegisterRequest
-	2,  // 15: slipway.v1.Agents.Attach:input_type -> slipway.v1.AgentMessage
-	23, // 16: slipway.v1.Agents.Tunnel:input_type -> slipway.v1.Frame
-	16, // 17: slipway.v1.Agents.FetchSource:input_type -> slipway.v1.FetchSourceRequest
-	18, // 18: slipway.v1.Agents.IssueCertificate:input_type -> slipway.v1.IssueCertificateRequest
-	19, // 19: slipway.v1.Agents.GetCertificate:input_type -> slipway.v1.GetCertificateRequest
-	1,  // 20: slipway.v1.Agents.Register:output_type -> slipway.v1.RegisterReply
-	4,  // 21: slipway.v1.Agents.Attach:output_type -> slipway.v1.ServerMessage
-	23, // 22: slipway.v1.Agents.Tunnel:output_type -> slipway.v1.Frame
-	17, // 23: slipway.v1.Agents.FetchSource:output_type -> slipway.v1.Chunk
-	20, // 24: slipway.v1.Agents.IssueCertificate:output_type -> slipway.v1.IssueCertificateReply
-	20, // 25: slipway.v1.Agents.GetCertificate:output_type -> slipway.v1.IssueCertificateReply
-	20, // [20:26] is the sub-list for method output_type
-	14, // [14:20] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	0,  // 0: slipway.v1.ShutDownRequest.step:type_name -> slipway.v1.ShutDownRequest.Step
+	6,  // 1: slipway.v1.AgentMessage.statuses:type_name -> slipway.v1.Statuses
+	24, // 2: slipway.v1.Statuses.process:type_name -> slipway.v1.Statuses.ProcessEntry
+	8,  // 3: slipway.v1.ServerMessage.assignments:type_name -> slipway.v1.AssignmentSet
+	9,  // 4: slipway.v1.ServerMessage.routes:type_name -> slipway.v1.Routes
+	25, // 5: slipway.v1.ServerMessage.open:type_name -> slipway.v1.Open
+	10, // 6: slipway.v1.ServerMessage.names:type_name -> slipway.v1.Names
+	12, // 7: slipway.v1.ServerMessage.peers:type_name -> slipway.v1.Peers
+	16, // 8: slipway.v1.ServerMessage.servers:type_name -> slipway.v1.Servers
+	17, // 9: slipway.v1.ServerMessage.drains:type_name -> slipway.v1.Drains
+	15, // 10: slipway.v1.ServerMessage.isolation:type_name -> slipway.v1.Isolation
+	11, // 11: slipway.v1.Names.name:type_name -> slipway.v1.Name
+	14, // 12: slipway.v1.PeerList.peer:type_name -> slipway.v1.Peer
+	10, // 13: slipway.v1.Isolation.addresses:type_name -> slipway.v1.Names
+	18, // 14: slipway.v1.Servers.server:type_name -> slipway.v1.ServerAddress
+	3,  // 15: slipway.v1.Agents.Register:input_type -> slipway.v1.RegisterRequest
+	5,  // 16: slipway.v1.Agents.Attach:input_type -> slipway.v1.AgentMessage
+	26, // 17: slipway.v1.Agents.Tunnel:input_type -> slipway.v1.Frame
+	19, // 18: slipway.v1.Agents.FetchSource:input_type -> slipway.v1.FetchSourceRequest
+	21, // 19: slipway.v1.Agents.IssueCertificate:input_type -> slipway.v1.IssueCertificateRequest
+	22, // 20: slipway.v1.Agents.GetCertificate:input_type -> slipway.v1.GetCertificateRequest
+	1,  // 21: slipway.v1.Agents.ShutDown:input_type -> slipway.v1.ShutDownRequest
+	4,  // 22: slipway.v1.Agents.Register:output_type -> slipway.v1.RegisterReply
+	7,  // 23: slipway.v1.Agents.Attach:output_type -> slipway.v1.ServerMessage
+	26, // 24: slipway.v1.Agents.Tunnel:output_type -> slipway.v1.Frame
+	20, // 25: slipway.v1.Agents.FetchSource:output_type -> slipway.v1.Chunk
+	23, // 26: slipway.v1.Agents.IssueCertificate:output_type -> slipway.v1.IssueCertificateReply
+	23, // 27: slipway.v1.Agents.GetCertificate:output_type -> slipway.v1.IssueCertificateReply
+	2,  // 28: slipway.v1.Agents.ShutDown:output_type -> slipway.v1.ShutDownReply
+	22, // [22:29] is the sub-list for method output_type
+	15, // [15:22] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_agent_proto_init() }
@@ -1597,12 +1759,12 @@ func file_agent_proto_init() {
 		return
 	}
 	file_control_proto_init()
-	file_agent_proto_msgTypes[2].OneofWrappers = []any{
+	file_agent_proto_msgTypes[4].OneofWrappers = []any{
 		(*AgentMessage_Node)(nil),
 		(*AgentMessage_Heartbeat)(nil),
 		(*AgentMessage_Statuses)(nil),
 	}
-	file_agent_proto_msgTypes[4].OneofWrappers = []any{
+	file_agent_proto_msgTypes[6].OneofWrappers = []any{
 		(*ServerMessage_Assignments)(nil),
 		(*ServerMessage_Routes)(nil),
 		(*ServerMessage_Open)(nil),
@@ -1618,13 +1780,14 @@ func file_agent_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_agent_proto_rawDesc), len(file_agent_proto_rawDesc)),
-			NumEnums:      0,
-			NumMessages:   22,
+			NumEnums:      1,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
 		GoTypes:           file_agent_proto_goTypes,
 		DependencyIndexes: file_agent_proto_depIdxs,
+		EnumInfos:         file_agent_proto_enumTypes,
 		MessageInfos:      file_agent_proto_msgTypes,
 	}.Build()
 	File_agent_proto = out.File

@@ -27,6 +27,7 @@ const (
 	Agents_FetchSource_FullMethodName      = "/slipway.v1.Agents/FetchSource"
 	Agents_IssueCertificate_FullMethodName = "/slipway.v1.Agents/IssueCertificate"
 	Agents_GetCertificate_FullMethodName   = "/slipway.v1.Agents/GetCertificate"
+	Agents_ShutDown_FullMethodName         = "/slipway.v1.Agents/ShutDown"
 )
 
 // AgentsClient is the client API for Agents service.
@@ -45,6 +46,8 @@ type AgentsClient interface {
 	IssueCertificate(ctx context.Context, in *IssueCertificateRequest, opts ...grpc.CallOption) (*IssueCertificateReply, error)
 	// GetCertificate returns a certificate of the route table, with its key.
 	GetCertificate(ctx context.Context, in *GetCertificateRequest, opts ...grpc.CallOption) (*IssueCertificateReply, error)
+	// ShutDown takes a node whose machine shuts down through a step. It is repeated until nothing is left to wait for.
+	ShutDown(ctx context.Context, in *ShutDownRequest, opts ...grpc.CallOption) (*ShutDownReply, error)
 }
 
 type agentsClient struct {
@@ -130,6 +133,16 @@ func (c *agentsClient) GetCertificate(ctx context.Context, in *GetCertificateReq
 	return out, nil
 }
 
+func (c *agentsClient) ShutDown(ctx context.Context, in *ShutDownRequest, opts ...grpc.CallOption) (*ShutDownReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ShutDownReply)
+	err := c.cc.Invoke(ctx, Agents_ShutDown_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // AgentsServer is the server API for Agents service.
 // All implementations must embed UnimplementedAgentsServer
 // for forward compatibility.
@@ -146,6 +159,8 @@ type AgentsServer interface {
 	IssueCertificate(context.Context, *IssueCertificateRequest) (*IssueCertificateReply, error)
 	// GetCertificate returns a certificate of the route table, with its key.
 	GetCertificate(context.Context, *GetCertificateRequest) (*IssueCertificateReply, error)
+	// ShutDown takes a node whose machine shuts down through a step. It is repeated until nothing is left to wait for.
+	ShutDown(context.Context, *ShutDownRequest) (*ShutDownReply, error)
 	mustEmbedUnimplementedAgentsServer()
 }
 
@@ -173,6 +188,9 @@ func (UnimplementedAgentsServer) IssueCertificate(context.Context, *IssueCertifi
 }
 func (UnimplementedAgentsServer) GetCertificate(context.Context, *GetCertificateRequest) (*IssueCertificateReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetCertificate not implemented")
+}
+func (UnimplementedAgentsServer) ShutDown(context.Context, *ShutDownRequest) (*ShutDownReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method ShutDown not implemented")
 }
 func (UnimplementedAgentsServer) mustEmbedUnimplementedAgentsServer() {}
 func (UnimplementedAgentsServer) testEmbeddedByValue()                {}
@@ -274,6 +292,24 @@ func _Agents_GetCertificate_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Agents_ShutDown_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ShutDownRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AgentsServer).ShutDown(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Agents_ShutDown_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AgentsServer).ShutDown(ctx, req.(*ShutDownRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Agents_ServiceDesc is the grpc.ServiceDesc for Agents service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -292,6 +328,10 @@ var Agents_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "GetCertificate",
 			Handler:    _Agents_GetCertificate_Handler,
+		},
+		{
+			MethodName: "ShutDown",
+			Handler:    _Agents_ShutDown_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

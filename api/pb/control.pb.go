@@ -1934,6 +1934,146 @@ func (x *ChangePasswordRequest) GetRequestId() string {
 	return ""
 }
 
+type KeepReleaseRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Release       []byte                 `protobuf:"bytes,1,opt,name=release,proto3" json:"release,omitempty"` // api.KeptRelease
+	RequestId     string                 `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeepReleaseRequest) Reset() {
+	*x = KeepReleaseRequest{}
+	mi := &file_control_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeepReleaseRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeepReleaseRequest) ProtoMessage() {}
+
+func (x *KeepReleaseRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeepReleaseRequest.ProtoReflect.Descriptor instead.
+func (*KeepReleaseRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *KeepReleaseRequest) GetRelease() []byte {
+	if x != nil {
+		return x.Release
+	}
+	return nil
+}
+
+func (x *KeepReleaseRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+type UploadReleaseFileRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Chunk         []byte                 `protobuf:"bytes,1,opt,name=chunk,proto3" json:"chunk,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UploadReleaseFileRequest) Reset() {
+	*x = UploadReleaseFileRequest{}
+	mi := &file_control_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UploadReleaseFileRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UploadReleaseFileRequest) ProtoMessage() {}
+
+func (x *UploadReleaseFileRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UploadReleaseFileRequest.ProtoReflect.Descriptor instead.
+func (*UploadReleaseFileRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *UploadReleaseFileRequest) GetChunk() []byte {
+	if x != nil {
+		return x.Chunk
+	}
+	return nil
+}
+
+type ReleaseFileRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReleaseFileRequest) Reset() {
+	*x = ReleaseFileRequest{}
+	mi := &file_control_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReleaseFileRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReleaseFileRequest) ProtoMessage() {}
+
+func (x *ReleaseFileRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReleaseFileRequest.ProtoReflect.Descriptor instead.
+func (*ReleaseFileRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *ReleaseFileRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
 type GetBackupStoreRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1942,7 +2082,7 @@ type GetBackupStoreRequest struct {
 
 func (x *GetBackupStoreRequest) Reset() {
 	*x = GetBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[31]
+	mi := &file_control_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1954,7 +2094,7 @@ func (x *GetBackupStoreRequest) String() string {
 func (*GetBackupStoreRequest) ProtoMessage() {}
 
 func (x *GetBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[31]
+	mi := &file_control_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1967,7 +2107,7 @@ func (x *GetBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*GetBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{31}
+	return file_control_proto_rawDescGZIP(), []int{34}
 }
 
 // PutBackupStoreRequest names a bucket of a service that speaks the protocol of S3.
@@ -1985,7 +2125,7 @@ type PutBackupStoreRequest struct {
 
 func (x *PutBackupStoreRequest) Reset() {
 	*x = PutBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[32]
+	mi := &file_control_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1997,7 +2137,7 @@ func (x *PutBackupStoreRequest) String() string {
 func (*PutBackupStoreRequest) ProtoMessage() {}
 
 func (x *PutBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[32]
+	mi := &file_control_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2010,7 +2150,7 @@ func (x *PutBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*PutBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{32}
+	return file_control_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *PutBackupStoreRequest) GetEndpoint() string {
@@ -2064,7 +2204,7 @@ type RemoveBackupStoreRequest struct {
 
 func (x *RemoveBackupStoreRequest) Reset() {
 	*x = RemoveBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[33]
+	mi := &file_control_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2076,7 +2216,7 @@ func (x *RemoveBackupStoreRequest) String() string {
 func (*RemoveBackupStoreRequest) ProtoMessage() {}
 
 func (x *RemoveBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[33]
+	mi := &file_control_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2089,7 +2229,7 @@ func (x *RemoveBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*RemoveBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{33}
+	return file_control_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RemoveBackupStoreRequest) GetRequestId() string {
@@ -2111,7 +2251,7 @@ type SetRecoveryKeyRequest struct {
 
 func (x *SetRecoveryKeyRequest) Reset() {
 	*x = SetRecoveryKeyRequest{}
-	mi := &file_control_proto_msgTypes[34]
+	mi := &file_control_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2123,7 +2263,7 @@ func (x *SetRecoveryKeyRequest) String() string {
 func (*SetRecoveryKeyRequest) ProtoMessage() {}
 
 func (x *SetRecoveryKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[34]
+	mi := &file_control_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2136,7 +2276,7 @@ func (x *SetRecoveryKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRecoveryKeyRequest.ProtoReflect.Descriptor instead.
 func (*SetRecoveryKeyRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{34}
+	return file_control_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SetRecoveryKeyRequest) GetRecipient() string {
@@ -2168,7 +2308,7 @@ type GetAWSRequest struct {
 
 func (x *GetAWSRequest) Reset() {
 	*x = GetAWSRequest{}
-	mi := &file_control_proto_msgTypes[35]
+	mi := &file_control_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2180,7 +2320,7 @@ func (x *GetAWSRequest) String() string {
 func (*GetAWSRequest) ProtoMessage() {}
 
 func (x *GetAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[35]
+	mi := &file_control_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2193,7 +2333,7 @@ func (x *GetAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAWSRequest.ProtoReflect.Descriptor instead.
 func (*GetAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{35}
+	return file_control_proto_rawDescGZIP(), []int{38}
 }
 
 type PutAWSRequest struct {
@@ -2207,7 +2347,7 @@ type PutAWSRequest struct {
 
 func (x *PutAWSRequest) Reset() {
 	*x = PutAWSRequest{}
-	mi := &file_control_proto_msgTypes[36]
+	mi := &file_control_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2219,7 +2359,7 @@ func (x *PutAWSRequest) String() string {
 func (*PutAWSRequest) ProtoMessage() {}
 
 func (x *PutAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[36]
+	mi := &file_control_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2232,7 +2372,7 @@ func (x *PutAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAWSRequest.ProtoReflect.Descriptor instead.
 func (*PutAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{36}
+	return file_control_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *PutAWSRequest) GetAccount() []byte {
@@ -2265,7 +2405,7 @@ type RemoveAWSRequest struct {
 
 func (x *RemoveAWSRequest) Reset() {
 	*x = RemoveAWSRequest{}
-	mi := &file_control_proto_msgTypes[37]
+	mi := &file_control_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2277,7 +2417,7 @@ func (x *RemoveAWSRequest) String() string {
 func (*RemoveAWSRequest) ProtoMessage() {}
 
 func (x *RemoveAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[37]
+	mi := &file_control_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2290,7 +2430,7 @@ func (x *RemoveAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAWSRequest.ProtoReflect.Descriptor instead.
 func (*RemoveAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{37}
+	return file_control_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RemoveAWSRequest) GetRequestId() string {
@@ -2311,7 +2451,7 @@ type ServiceRequest struct {
 
 func (x *ServiceRequest) Reset() {
 	*x = ServiceRequest{}
-	mi := &file_control_proto_msgTypes[38]
+	mi := &file_control_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2323,7 +2463,7 @@ func (x *ServiceRequest) String() string {
 func (*ServiceRequest) ProtoMessage() {}
 
 func (x *ServiceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[38]
+	mi := &file_control_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2336,7 +2476,7 @@ func (x *ServiceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceRequest.ProtoReflect.Descriptor instead.
 func (*ServiceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{38}
+	return file_control_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ServiceRequest) GetApp() string {
@@ -2371,7 +2511,7 @@ type RunJobRequest struct {
 
 func (x *RunJobRequest) Reset() {
 	*x = RunJobRequest{}
-	mi := &file_control_proto_msgTypes[39]
+	mi := &file_control_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2383,7 +2523,7 @@ func (x *RunJobRequest) String() string {
 func (*RunJobRequest) ProtoMessage() {}
 
 func (x *RunJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[39]
+	mi := &file_control_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2396,7 +2536,7 @@ func (x *RunJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunJobRequest.ProtoReflect.Descriptor instead.
 func (*RunJobRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{39}
+	return file_control_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RunJobRequest) GetApp() string {
@@ -2431,7 +2571,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_control_proto_msgTypes[40]
+	mi := &file_control_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2443,7 +2583,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[40]
+	mi := &file_control_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2456,7 +2596,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{40}
+	return file_control_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *GetJobRequest) GetApp() string {
@@ -2490,7 +2630,7 @@ type QueueRequest struct {
 
 func (x *QueueRequest) Reset() {
 	*x = QueueRequest{}
-	mi := &file_control_proto_msgTypes[41]
+	mi := &file_control_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2502,7 +2642,7 @@ func (x *QueueRequest) String() string {
 func (*QueueRequest) ProtoMessage() {}
 
 func (x *QueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[41]
+	mi := &file_control_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2515,7 +2655,7 @@ func (x *QueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueRequest.ProtoReflect.Descriptor instead.
 func (*QueueRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{41}
+	return file_control_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *QueueRequest) GetQueue() []byte {
@@ -2544,7 +2684,7 @@ type SetTimerRequest struct {
 
 func (x *SetTimerRequest) Reset() {
 	*x = SetTimerRequest{}
-	mi := &file_control_proto_msgTypes[42]
+	mi := &file_control_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2556,7 +2696,7 @@ func (x *SetTimerRequest) String() string {
 func (*SetTimerRequest) ProtoMessage() {}
 
 func (x *SetTimerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[42]
+	mi := &file_control_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2569,7 +2709,7 @@ func (x *SetTimerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetTimerRequest.ProtoReflect.Descriptor instead.
 func (*SetTimerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{42}
+	return file_control_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *SetTimerRequest) GetApp() string {
@@ -2611,7 +2751,7 @@ type LockAppRequest struct {
 
 func (x *LockAppRequest) Reset() {
 	*x = LockAppRequest{}
-	mi := &file_control_proto_msgTypes[43]
+	mi := &file_control_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2623,7 +2763,7 @@ func (x *LockAppRequest) String() string {
 func (*LockAppRequest) ProtoMessage() {}
 
 func (x *LockAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[43]
+	mi := &file_control_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2636,7 +2776,7 @@ func (x *LockAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockAppRequest.ProtoReflect.Descriptor instead.
 func (*LockAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{43}
+	return file_control_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *LockAppRequest) GetApp() string {
@@ -2676,7 +2816,7 @@ type CloneAppRequest struct {
 
 func (x *CloneAppRequest) Reset() {
 	*x = CloneAppRequest{}
-	mi := &file_control_proto_msgTypes[44]
+	mi := &file_control_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2688,7 +2828,7 @@ func (x *CloneAppRequest) String() string {
 func (*CloneAppRequest) ProtoMessage() {}
 
 func (x *CloneAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[44]
+	mi := &file_control_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2701,7 +2841,7 @@ func (x *CloneAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloneAppRequest.ProtoReflect.Descriptor instead.
 func (*CloneAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{44}
+	return file_control_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *CloneAppRequest) GetApp() string {
@@ -2772,7 +2912,7 @@ type BeginRestoreRequest struct {
 
 func (x *BeginRestoreRequest) Reset() {
 	*x = BeginRestoreRequest{}
-	mi := &file_control_proto_msgTypes[45]
+	mi := &file_control_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2784,7 +2924,7 @@ func (x *BeginRestoreRequest) String() string {
 func (*BeginRestoreRequest) ProtoMessage() {}
 
 func (x *BeginRestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[45]
+	mi := &file_control_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2797,7 +2937,7 @@ func (x *BeginRestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginRestoreRequest.ProtoReflect.Descriptor instead.
 func (*BeginRestoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{45}
+	return file_control_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *BeginRestoreRequest) GetApp() string {
@@ -2882,7 +3022,7 @@ type OperationRequest struct {
 
 func (x *OperationRequest) Reset() {
 	*x = OperationRequest{}
-	mi := &file_control_proto_msgTypes[46]
+	mi := &file_control_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2894,7 +3034,7 @@ func (x *OperationRequest) String() string {
 func (*OperationRequest) ProtoMessage() {}
 
 func (x *OperationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[46]
+	mi := &file_control_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2907,7 +3047,7 @@ func (x *OperationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperationRequest.ProtoReflect.Descriptor instead.
 func (*OperationRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{46}
+	return file_control_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *OperationRequest) GetApp() string {
@@ -2952,7 +3092,7 @@ type CloseNetworkRequest struct {
 
 func (x *CloseNetworkRequest) Reset() {
 	*x = CloseNetworkRequest{}
-	mi := &file_control_proto_msgTypes[47]
+	mi := &file_control_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2964,7 +3104,7 @@ func (x *CloseNetworkRequest) String() string {
 func (*CloseNetworkRequest) ProtoMessage() {}
 
 func (x *CloseNetworkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[47]
+	mi := &file_control_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2977,7 +3117,7 @@ func (x *CloseNetworkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseNetworkRequest.ProtoReflect.Descriptor instead.
 func (*CloseNetworkRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{47}
+	return file_control_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *CloseNetworkRequest) GetApp() string {
@@ -3026,7 +3166,7 @@ type ExpireAppRequest struct {
 
 func (x *ExpireAppRequest) Reset() {
 	*x = ExpireAppRequest{}
-	mi := &file_control_proto_msgTypes[48]
+	mi := &file_control_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3038,7 +3178,7 @@ func (x *ExpireAppRequest) String() string {
 func (*ExpireAppRequest) ProtoMessage() {}
 
 func (x *ExpireAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[48]
+	mi := &file_control_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3051,7 +3191,7 @@ func (x *ExpireAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireAppRequest.ProtoReflect.Descriptor instead.
 func (*ExpireAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{48}
+	return file_control_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ExpireAppRequest) GetApp() string {
@@ -3089,7 +3229,7 @@ type PauseAppRequest struct {
 
 func (x *PauseAppRequest) Reset() {
 	*x = PauseAppRequest{}
-	mi := &file_control_proto_msgTypes[49]
+	mi := &file_control_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3101,7 +3241,7 @@ func (x *PauseAppRequest) String() string {
 func (*PauseAppRequest) ProtoMessage() {}
 
 func (x *PauseAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[49]
+	mi := &file_control_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3114,7 +3254,7 @@ func (x *PauseAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseAppRequest.ProtoReflect.Descriptor instead.
 func (*PauseAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{49}
+	return file_control_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *PauseAppRequest) GetApp() string {
@@ -3163,7 +3303,7 @@ type HasSourceRequest struct {
 
 func (x *HasSourceRequest) Reset() {
 	*x = HasSourceRequest{}
-	mi := &file_control_proto_msgTypes[50]
+	mi := &file_control_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3175,7 +3315,7 @@ func (x *HasSourceRequest) String() string {
 func (*HasSourceRequest) ProtoMessage() {}
 
 func (x *HasSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[50]
+	mi := &file_control_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3188,7 +3328,7 @@ func (x *HasSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HasSourceRequest.ProtoReflect.Descriptor instead.
 func (*HasSourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{50}
+	return file_control_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *HasSourceRequest) GetApp() string {
@@ -3223,7 +3363,7 @@ type HasSourceReply struct {
 
 func (x *HasSourceReply) Reset() {
 	*x = HasSourceReply{}
-	mi := &file_control_proto_msgTypes[51]
+	mi := &file_control_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3235,7 +3375,7 @@ func (x *HasSourceReply) String() string {
 func (*HasSourceReply) ProtoMessage() {}
 
 func (x *HasSourceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[51]
+	mi := &file_control_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3248,7 +3388,7 @@ func (x *HasSourceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HasSourceReply.ProtoReflect.Descriptor instead.
 func (*HasSourceReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{51}
+	return file_control_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *HasSourceReply) GetPresent() bool {
@@ -3282,7 +3422,7 @@ type SourcePiece struct {
 
 func (x *SourcePiece) Reset() {
 	*x = SourcePiece{}
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3294,7 +3434,7 @@ func (x *SourcePiece) String() string {
 func (*SourcePiece) ProtoMessage() {}
 
 func (x *SourcePiece) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3307,7 +3447,7 @@ func (x *SourcePiece) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourcePiece.ProtoReflect.Descriptor instead.
 func (*SourcePiece) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{52}
+	return file_control_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *SourcePiece) GetSha256() []byte {
@@ -3337,7 +3477,7 @@ type UploadSourceRequest struct {
 
 func (x *UploadSourceRequest) Reset() {
 	*x = UploadSourceRequest{}
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3349,7 +3489,7 @@ func (x *UploadSourceRequest) String() string {
 func (*UploadSourceRequest) ProtoMessage() {}
 
 func (x *UploadSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3362,7 +3502,7 @@ func (x *UploadSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadSourceRequest.ProtoReflect.Descriptor instead.
 func (*UploadSourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{53}
+	return file_control_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *UploadSourceRequest) GetApp() string {
@@ -3410,7 +3550,7 @@ type UploadSourceReply struct {
 
 func (x *UploadSourceReply) Reset() {
 	*x = UploadSourceReply{}
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3422,7 +3562,7 @@ func (x *UploadSourceReply) String() string {
 func (*UploadSourceReply) ProtoMessage() {}
 
 func (x *UploadSourceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3435,7 +3575,7 @@ func (x *UploadSourceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadSourceReply.ProtoReflect.Descriptor instead.
 func (*UploadSourceReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{54}
+	return file_control_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *UploadSourceReply) GetDigest() string {
@@ -3470,7 +3610,7 @@ type CreateBuildRequest struct {
 
 func (x *CreateBuildRequest) Reset() {
 	*x = CreateBuildRequest{}
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3482,7 +3622,7 @@ func (x *CreateBuildRequest) String() string {
 func (*CreateBuildRequest) ProtoMessage() {}
 
 func (x *CreateBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3495,7 +3635,7 @@ func (x *CreateBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBuildRequest.ProtoReflect.Descriptor instead.
 func (*CreateBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{55}
+	return file_control_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *CreateBuildRequest) GetApp() string {
@@ -3580,7 +3720,7 @@ type ChangeManifestRequest struct {
 
 func (x *ChangeManifestRequest) Reset() {
 	*x = ChangeManifestRequest{}
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3592,7 +3732,7 @@ func (x *ChangeManifestRequest) String() string {
 func (*ChangeManifestRequest) ProtoMessage() {}
 
 func (x *ChangeManifestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3605,7 +3745,7 @@ func (x *ChangeManifestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeManifestRequest.ProtoReflect.Descriptor instead.
 func (*ChangeManifestRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{56}
+	return file_control_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ChangeManifestRequest) GetApp() string {
@@ -3645,7 +3785,7 @@ type TemplateRequest struct {
 
 func (x *TemplateRequest) Reset() {
 	*x = TemplateRequest{}
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3657,7 +3797,7 @@ func (x *TemplateRequest) String() string {
 func (*TemplateRequest) ProtoMessage() {}
 
 func (x *TemplateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3670,7 +3810,7 @@ func (x *TemplateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TemplateRequest.ProtoReflect.Descriptor instead.
 func (*TemplateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{57}
+	return file_control_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *TemplateRequest) GetName() string {
@@ -3692,7 +3832,7 @@ type CatalogueRequest struct {
 
 func (x *CatalogueRequest) Reset() {
 	*x = CatalogueRequest{}
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3704,7 +3844,7 @@ func (x *CatalogueRequest) String() string {
 func (*CatalogueRequest) ProtoMessage() {}
 
 func (x *CatalogueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3717,7 +3857,7 @@ func (x *CatalogueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CatalogueRequest.ProtoReflect.Descriptor instead.
 func (*CatalogueRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{58}
+	return file_control_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *CatalogueRequest) GetName() string {
@@ -3759,7 +3899,7 @@ type RenameAppRequest struct {
 
 func (x *RenameAppRequest) Reset() {
 	*x = RenameAppRequest{}
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3771,7 +3911,7 @@ func (x *RenameAppRequest) String() string {
 func (*RenameAppRequest) ProtoMessage() {}
 
 func (x *RenameAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3784,7 +3924,7 @@ func (x *RenameAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameAppRequest.ProtoReflect.Descriptor instead.
 func (*RenameAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{59}
+	return file_control_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RenameAppRequest) GetApp() string {
@@ -3820,7 +3960,7 @@ type SharedVariableRequest struct {
 
 func (x *SharedVariableRequest) Reset() {
 	*x = SharedVariableRequest{}
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3832,7 +3972,7 @@ func (x *SharedVariableRequest) String() string {
 func (*SharedVariableRequest) ProtoMessage() {}
 
 func (x *SharedVariableRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3845,7 +3985,7 @@ func (x *SharedVariableRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedVariableRequest.ProtoReflect.Descriptor instead.
 func (*SharedVariableRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{60}
+	return file_control_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *SharedVariableRequest) GetTeam() string {
@@ -3887,7 +4027,7 @@ type RackDomainRequest struct {
 
 func (x *RackDomainRequest) Reset() {
 	*x = RackDomainRequest{}
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3899,7 +4039,7 @@ func (x *RackDomainRequest) String() string {
 func (*RackDomainRequest) ProtoMessage() {}
 
 func (x *RackDomainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3912,7 +4052,7 @@ func (x *RackDomainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RackDomainRequest.ProtoReflect.Descriptor instead.
 func (*RackDomainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{61}
+	return file_control_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RackDomainRequest) GetDomain() string {
@@ -3946,7 +4086,7 @@ type ListRepositoriesRequest struct {
 
 func (x *ListRepositoriesRequest) Reset() {
 	*x = ListRepositoriesRequest{}
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3958,7 +4098,7 @@ func (x *ListRepositoriesRequest) String() string {
 func (*ListRepositoriesRequest) ProtoMessage() {}
 
 func (x *ListRepositoriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3971,7 +4111,7 @@ func (x *ListRepositoriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRepositoriesRequest.ProtoReflect.Descriptor instead.
 func (*ListRepositoriesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{62}
+	return file_control_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ListRepositoriesRequest) GetHost() string {
@@ -3997,7 +4137,7 @@ type BuildChunk struct {
 
 func (x *BuildChunk) Reset() {
 	*x = BuildChunk{}
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4009,7 +4149,7 @@ func (x *BuildChunk) String() string {
 func (*BuildChunk) ProtoMessage() {}
 
 func (x *BuildChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4022,7 +4162,7 @@ func (x *BuildChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BuildChunk.ProtoReflect.Descriptor instead.
 func (*BuildChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{63}
+	return file_control_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *BuildChunk) GetData() []byte {
@@ -4043,7 +4183,7 @@ type ImportBuildRequest struct {
 
 func (x *ImportBuildRequest) Reset() {
 	*x = ImportBuildRequest{}
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4055,7 +4195,7 @@ func (x *ImportBuildRequest) String() string {
 func (*ImportBuildRequest) ProtoMessage() {}
 
 func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4068,7 +4208,7 @@ func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBuildRequest.ProtoReflect.Descriptor instead.
 func (*ImportBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{64}
+	return file_control_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ImportBuildRequest) GetApp() string {
@@ -4103,7 +4243,7 @@ type WatchBuildRequest struct {
 
 func (x *WatchBuildRequest) Reset() {
 	*x = WatchBuildRequest{}
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4115,7 +4255,7 @@ func (x *WatchBuildRequest) String() string {
 func (*WatchBuildRequest) ProtoMessage() {}
 
 func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4128,7 +4268,7 @@ func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchBuildRequest.ProtoReflect.Descriptor instead.
 func (*WatchBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{65}
+	return file_control_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *WatchBuildRequest) GetApp() string {
@@ -4164,7 +4304,7 @@ type DiffReleasesRequest struct {
 
 func (x *DiffReleasesRequest) Reset() {
 	*x = DiffReleasesRequest{}
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4176,7 +4316,7 @@ func (x *DiffReleasesRequest) String() string {
 func (*DiffReleasesRequest) ProtoMessage() {}
 
 func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4189,7 +4329,7 @@ func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffReleasesRequest.ProtoReflect.Descriptor instead.
 func (*DiffReleasesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{66}
+	return file_control_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *DiffReleasesRequest) GetApp() string {
@@ -4230,7 +4370,7 @@ type EnvReply struct {
 
 func (x *EnvReply) Reset() {
 	*x = EnvReply{}
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4242,7 +4382,7 @@ func (x *EnvReply) String() string {
 func (*EnvReply) ProtoMessage() {}
 
 func (x *EnvReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4255,7 +4395,7 @@ func (x *EnvReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnvReply.ProtoReflect.Descriptor instead.
 func (*EnvReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{67}
+	return file_control_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *EnvReply) GetEnv() map[string]string {
@@ -4293,7 +4433,7 @@ type SetEnvRequest struct {
 
 func (x *SetEnvRequest) Reset() {
 	*x = SetEnvRequest{}
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4305,7 +4445,7 @@ func (x *SetEnvRequest) String() string {
 func (*SetEnvRequest) ProtoMessage() {}
 
 func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4318,7 +4458,7 @@ func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnvRequest.ProtoReflect.Descriptor instead.
 func (*SetEnvRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{68}
+	return file_control_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *SetEnvRequest) GetApp() string {
@@ -4388,7 +4528,7 @@ type SetPipelineRequest struct {
 
 func (x *SetPipelineRequest) Reset() {
 	*x = SetPipelineRequest{}
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4400,7 +4540,7 @@ func (x *SetPipelineRequest) String() string {
 func (*SetPipelineRequest) ProtoMessage() {}
 
 func (x *SetPipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4413,7 +4553,7 @@ func (x *SetPipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPipelineRequest.ProtoReflect.Descriptor instead.
 func (*SetPipelineRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{69}
+	return file_control_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *SetPipelineRequest) GetApp() string {
@@ -4449,7 +4589,7 @@ type FreezeAppRequest struct {
 
 func (x *FreezeAppRequest) Reset() {
 	*x = FreezeAppRequest{}
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4461,7 +4601,7 @@ func (x *FreezeAppRequest) String() string {
 func (*FreezeAppRequest) ProtoMessage() {}
 
 func (x *FreezeAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4474,7 +4614,7 @@ func (x *FreezeAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreezeAppRequest.ProtoReflect.Descriptor instead.
 func (*FreezeAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{70}
+	return file_control_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *FreezeAppRequest) GetApp() string {
@@ -4516,7 +4656,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4528,7 +4668,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4541,7 +4681,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{71}
+	return file_control_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ProposeRequest) GetApp() string {
@@ -4576,7 +4716,7 @@ type GetProposalRequest struct {
 
 func (x *GetProposalRequest) Reset() {
 	*x = GetProposalRequest{}
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4588,7 +4728,7 @@ func (x *GetProposalRequest) String() string {
 func (*GetProposalRequest) ProtoMessage() {}
 
 func (x *GetProposalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4601,7 +4741,7 @@ func (x *GetProposalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetProposalRequest.ProtoReflect.Descriptor instead.
 func (*GetProposalRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{72}
+	return file_control_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *GetProposalRequest) GetApp() string {
@@ -4642,7 +4782,7 @@ type ScaleRequest struct {
 
 func (x *ScaleRequest) Reset() {
 	*x = ScaleRequest{}
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4654,7 +4794,7 @@ func (x *ScaleRequest) String() string {
 func (*ScaleRequest) ProtoMessage() {}
 
 func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4667,7 +4807,7 @@ func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleRequest.ProtoReflect.Descriptor instead.
 func (*ScaleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{73}
+	return file_control_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ScaleRequest) GetApp() string {
@@ -4744,7 +4884,7 @@ type WhyNotRequest struct {
 
 func (x *WhyNotRequest) Reset() {
 	*x = WhyNotRequest{}
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4756,7 +4896,7 @@ func (x *WhyNotRequest) String() string {
 func (*WhyNotRequest) ProtoMessage() {}
 
 func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4769,7 +4909,7 @@ func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyNotRequest.ProtoReflect.Descriptor instead.
 func (*WhyNotRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{74}
+	return file_control_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *WhyNotRequest) GetApp() string {
@@ -4812,7 +4952,7 @@ type WhatIfRequest struct {
 
 func (x *WhatIfRequest) Reset() {
 	*x = WhatIfRequest{}
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4824,7 +4964,7 @@ func (x *WhatIfRequest) String() string {
 func (*WhatIfRequest) ProtoMessage() {}
 
 func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4837,7 +4977,7 @@ func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhatIfRequest.ProtoReflect.Descriptor instead.
 func (*WhatIfRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{75}
+	return file_control_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *WhatIfRequest) GetApp() string {
@@ -4943,7 +5083,7 @@ type NewNodes struct {
 
 func (x *NewNodes) Reset() {
 	*x = NewNodes{}
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4955,7 +5095,7 @@ func (x *NewNodes) String() string {
 func (*NewNodes) ProtoMessage() {}
 
 func (x *NewNodes) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4968,7 +5108,7 @@ func (x *NewNodes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewNodes.ProtoReflect.Descriptor instead.
 func (*NewNodes) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{76}
+	return file_control_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *NewNodes) GetCount() int32 {
@@ -4994,7 +5134,7 @@ type NewScale struct {
 
 func (x *NewScale) Reset() {
 	*x = NewScale{}
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5006,7 +5146,7 @@ func (x *NewScale) String() string {
 func (*NewScale) ProtoMessage() {}
 
 func (x *NewScale) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5019,7 +5159,7 @@ func (x *NewScale) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewScale.ProtoReflect.Descriptor instead.
 func (*NewScale) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{77}
+	return file_control_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *NewScale) GetCounts() map[string]int64 {
@@ -5037,7 +5177,7 @@ type CapacityRequest struct {
 
 func (x *CapacityRequest) Reset() {
 	*x = CapacityRequest{}
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5049,7 +5189,7 @@ func (x *CapacityRequest) String() string {
 func (*CapacityRequest) ProtoMessage() {}
 
 func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5062,7 +5202,7 @@ func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityRequest.ProtoReflect.Descriptor instead.
 func (*CapacityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{78}
+	return file_control_proto_rawDescGZIP(), []int{81}
 }
 
 type ListRisksRequest struct {
@@ -5073,7 +5213,7 @@ type ListRisksRequest struct {
 
 func (x *ListRisksRequest) Reset() {
 	*x = ListRisksRequest{}
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5085,7 +5225,7 @@ func (x *ListRisksRequest) String() string {
 func (*ListRisksRequest) ProtoMessage() {}
 
 func (x *ListRisksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5098,7 +5238,7 @@ func (x *ListRisksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRisksRequest.ProtoReflect.Descriptor instead.
 func (*ListRisksRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{79}
+	return file_control_proto_rawDescGZIP(), []int{82}
 }
 
 type NodeRequest struct {
@@ -5111,7 +5251,7 @@ type NodeRequest struct {
 
 func (x *NodeRequest) Reset() {
 	*x = NodeRequest{}
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5123,7 +5263,7 @@ func (x *NodeRequest) String() string {
 func (*NodeRequest) ProtoMessage() {}
 
 func (x *NodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5136,7 +5276,7 @@ func (x *NodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRequest.ProtoReflect.Descriptor instead.
 func (*NodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{80}
+	return file_control_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *NodeRequest) GetNode() string {
@@ -5169,7 +5309,7 @@ type UpdateNodeRequest struct {
 
 func (x *UpdateNodeRequest) Reset() {
 	*x = UpdateNodeRequest{}
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5181,7 +5321,7 @@ func (x *UpdateNodeRequest) String() string {
 func (*UpdateNodeRequest) ProtoMessage() {}
 
 func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5194,7 +5334,7 @@ func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateNodeRequest.ProtoReflect.Descriptor instead.
 func (*UpdateNodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{81}
+	return file_control_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *UpdateNodeRequest) GetNode() string {
@@ -5254,7 +5394,7 @@ type ListServersRequest struct {
 
 func (x *ListServersRequest) Reset() {
 	*x = ListServersRequest{}
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5266,7 +5406,7 @@ func (x *ListServersRequest) String() string {
 func (*ListServersRequest) ProtoMessage() {}
 
 func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5279,7 +5419,7 @@ func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListServersRequest.ProtoReflect.Descriptor instead.
 func (*ListServersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{82}
+	return file_control_proto_rawDescGZIP(), []int{85}
 }
 
 type SetEncryptionRequest struct {
@@ -5292,7 +5432,7 @@ type SetEncryptionRequest struct {
 
 func (x *SetEncryptionRequest) Reset() {
 	*x = SetEncryptionRequest{}
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5304,7 +5444,7 @@ func (x *SetEncryptionRequest) String() string {
 func (*SetEncryptionRequest) ProtoMessage() {}
 
 func (x *SetEncryptionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5317,7 +5457,7 @@ func (x *SetEncryptionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEncryptionRequest.ProtoReflect.Descriptor instead.
 func (*SetEncryptionRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{83}
+	return file_control_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *SetEncryptionRequest) GetOn() bool {
@@ -5342,7 +5482,7 @@ type PlanUpgradeRequest struct {
 
 func (x *PlanUpgradeRequest) Reset() {
 	*x = PlanUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5354,7 +5494,7 @@ func (x *PlanUpgradeRequest) String() string {
 func (*PlanUpgradeRequest) ProtoMessage() {}
 
 func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5367,7 +5507,7 @@ func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*PlanUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{84}
+	return file_control_proto_rawDescGZIP(), []int{87}
 }
 
 type FinishUpgradeRequest struct {
@@ -5379,7 +5519,7 @@ type FinishUpgradeRequest struct {
 
 func (x *FinishUpgradeRequest) Reset() {
 	*x = FinishUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5391,7 +5531,7 @@ func (x *FinishUpgradeRequest) String() string {
 func (*FinishUpgradeRequest) ProtoMessage() {}
 
 func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5404,7 +5544,7 @@ func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinishUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{85}
+	return file_control_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *FinishUpgradeRequest) GetRequestId() string {
@@ -5424,7 +5564,7 @@ type ServerRequest struct {
 
 func (x *ServerRequest) Reset() {
 	*x = ServerRequest{}
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5436,7 +5576,7 @@ func (x *ServerRequest) String() string {
 func (*ServerRequest) ProtoMessage() {}
 
 func (x *ServerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5449,7 +5589,7 @@ func (x *ServerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerRequest.ProtoReflect.Descriptor instead.
 func (*ServerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{86}
+	return file_control_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *ServerRequest) GetServer() string {
@@ -5474,7 +5614,7 @@ type ListAuthoritiesRequest struct {
 
 func (x *ListAuthoritiesRequest) Reset() {
 	*x = ListAuthoritiesRequest{}
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5486,7 +5626,7 @@ func (x *ListAuthoritiesRequest) String() string {
 func (*ListAuthoritiesRequest) ProtoMessage() {}
 
 func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5499,7 +5639,7 @@ func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuthoritiesRequest.ProtoReflect.Descriptor instead.
 func (*ListAuthoritiesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{87}
+	return file_control_proto_rawDescGZIP(), []int{90}
 }
 
 type RotateAuthorityRequest struct {
@@ -5514,7 +5654,7 @@ type RotateAuthorityRequest struct {
 
 func (x *RotateAuthorityRequest) Reset() {
 	*x = RotateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5526,7 +5666,7 @@ func (x *RotateAuthorityRequest) String() string {
 func (*RotateAuthorityRequest) ProtoMessage() {}
 
 func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5539,7 +5679,7 @@ func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RotateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{88}
+	return file_control_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *RotateAuthorityRequest) GetLeave() []string {
@@ -5565,7 +5705,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5577,7 +5717,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5590,7 +5730,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{89}
+	return file_control_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *BackupRequest) GetPassphrase() string {
@@ -5609,7 +5749,7 @@ type BackupChunk struct {
 
 func (x *BackupChunk) Reset() {
 	*x = BackupChunk{}
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5621,7 +5761,7 @@ func (x *BackupChunk) String() string {
 func (*BackupChunk) ProtoMessage() {}
 
 func (x *BackupChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5634,7 +5774,7 @@ func (x *BackupChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupChunk.ProtoReflect.Descriptor instead.
 func (*BackupChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{90}
+	return file_control_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *BackupChunk) GetData() []byte {
@@ -5652,7 +5792,7 @@ type ListImagesRequest struct {
 
 func (x *ListImagesRequest) Reset() {
 	*x = ListImagesRequest{}
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5664,7 +5804,7 @@ func (x *ListImagesRequest) String() string {
 func (*ListImagesRequest) ProtoMessage() {}
 
 func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5677,7 +5817,7 @@ func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImagesRequest.ProtoReflect.Descriptor instead.
 func (*ListImagesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{91}
+	return file_control_proto_rawDescGZIP(), []int{94}
 }
 
 type PushImageRequest struct {
@@ -5692,7 +5832,7 @@ type PushImageRequest struct {
 
 func (x *PushImageRequest) Reset() {
 	*x = PushImageRequest{}
-	mi := &file_control_proto_msgTypes[92]
+	mi := &file_control_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5704,7 +5844,7 @@ func (x *PushImageRequest) String() string {
 func (*PushImageRequest) ProtoMessage() {}
 
 func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[92]
+	mi := &file_control_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5717,7 +5857,7 @@ func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushImageRequest.ProtoReflect.Descriptor instead.
 func (*PushImageRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{92}
+	return file_control_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *PushImageRequest) GetNames() []string {
@@ -5742,7 +5882,7 @@ type ListCertificatesRequest struct {
 
 func (x *ListCertificatesRequest) Reset() {
 	*x = ListCertificatesRequest{}
-	mi := &file_control_proto_msgTypes[93]
+	mi := &file_control_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5754,7 +5894,7 @@ func (x *ListCertificatesRequest) String() string {
 func (*ListCertificatesRequest) ProtoMessage() {}
 
 func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[93]
+	mi := &file_control_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5767,7 +5907,7 @@ func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCertificatesRequest.ProtoReflect.Descriptor instead.
 func (*ListCertificatesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{93}
+	return file_control_proto_rawDescGZIP(), []int{96}
 }
 
 type PutCertificateRequest struct {
@@ -5781,7 +5921,7 @@ type PutCertificateRequest struct {
 
 func (x *PutCertificateRequest) Reset() {
 	*x = PutCertificateRequest{}
-	mi := &file_control_proto_msgTypes[94]
+	mi := &file_control_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5793,7 +5933,7 @@ func (x *PutCertificateRequest) String() string {
 func (*PutCertificateRequest) ProtoMessage() {}
 
 func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[94]
+	mi := &file_control_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5806,7 +5946,7 @@ func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{94}
+	return file_control_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *PutCertificateRequest) GetPem() []byte {
@@ -5840,7 +5980,7 @@ type CertificateRequest struct {
 
 func (x *CertificateRequest) Reset() {
 	*x = CertificateRequest{}
-	mi := &file_control_proto_msgTypes[95]
+	mi := &file_control_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5852,7 +5992,7 @@ func (x *CertificateRequest) String() string {
 func (*CertificateRequest) ProtoMessage() {}
 
 func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[95]
+	mi := &file_control_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5865,7 +6005,7 @@ func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateRequest.ProtoReflect.Descriptor instead.
 func (*CertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{95}
+	return file_control_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *CertificateRequest) GetId() string {
@@ -5894,7 +6034,7 @@ type UseCertificateRequest struct {
 
 func (x *UseCertificateRequest) Reset() {
 	*x = UseCertificateRequest{}
-	mi := &file_control_proto_msgTypes[96]
+	mi := &file_control_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5906,7 +6046,7 @@ func (x *UseCertificateRequest) String() string {
 func (*UseCertificateRequest) ProtoMessage() {}
 
 func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[96]
+	mi := &file_control_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5919,7 +6059,7 @@ func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseCertificateRequest.ProtoReflect.Descriptor instead.
 func (*UseCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{96}
+	return file_control_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *UseCertificateRequest) GetApp() string {
@@ -5958,7 +6098,7 @@ type GetCertificateAuthorityRequest struct {
 
 func (x *GetCertificateAuthorityRequest) Reset() {
 	*x = GetCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[97]
+	mi := &file_control_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5970,7 +6110,7 @@ func (x *GetCertificateAuthorityRequest) String() string {
 func (*GetCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[97]
+	mi := &file_control_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5983,7 +6123,7 @@ func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*GetCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{97}
+	return file_control_proto_rawDescGZIP(), []int{100}
 }
 
 type PutCertificateAuthorityRequest struct {
@@ -5997,7 +6137,7 @@ type PutCertificateAuthorityRequest struct {
 
 func (x *PutCertificateAuthorityRequest) Reset() {
 	*x = PutCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[98]
+	mi := &file_control_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6009,7 +6149,7 @@ func (x *PutCertificateAuthorityRequest) String() string {
 func (*PutCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[98]
+	mi := &file_control_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6022,7 +6162,7 @@ func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{98}
+	return file_control_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *PutCertificateAuthorityRequest) GetAuthority() []byte {
@@ -6055,7 +6195,7 @@ type RemoveCertificateAuthorityRequest struct {
 
 func (x *RemoveCertificateAuthorityRequest) Reset() {
 	*x = RemoveCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[99]
+	mi := &file_control_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6067,7 +6207,7 @@ func (x *RemoveCertificateAuthorityRequest) String() string {
 func (*RemoveCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[99]
+	mi := &file_control_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6080,7 +6220,7 @@ func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use RemoveCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RemoveCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{99}
+	return file_control_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *RemoveCertificateAuthorityRequest) GetRequestId() string {
@@ -6098,7 +6238,7 @@ type ListDNSProvidersRequest struct {
 
 func (x *ListDNSProvidersRequest) Reset() {
 	*x = ListDNSProvidersRequest{}
-	mi := &file_control_proto_msgTypes[100]
+	mi := &file_control_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6110,7 +6250,7 @@ func (x *ListDNSProvidersRequest) String() string {
 func (*ListDNSProvidersRequest) ProtoMessage() {}
 
 func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[100]
+	mi := &file_control_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6123,7 +6263,7 @@ func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDNSProvidersRequest.ProtoReflect.Descriptor instead.
 func (*ListDNSProvidersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{100}
+	return file_control_proto_rawDescGZIP(), []int{103}
 }
 
 type PutDNSProviderRequest struct {
@@ -6141,7 +6281,7 @@ type PutDNSProviderRequest struct {
 
 func (x *PutDNSProviderRequest) Reset() {
 	*x = PutDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[101]
+	mi := &file_control_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6153,7 +6293,7 @@ func (x *PutDNSProviderRequest) String() string {
 func (*PutDNSProviderRequest) ProtoMessage() {}
 
 func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[101]
+	mi := &file_control_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6166,7 +6306,7 @@ func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{101}
+	return file_control_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *PutDNSProviderRequest) GetName() string {
@@ -6214,7 +6354,7 @@ type RemoveDNSProviderRequest struct {
 
 func (x *RemoveDNSProviderRequest) Reset() {
 	*x = RemoveDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[102]
+	mi := &file_control_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6226,7 +6366,7 @@ func (x *RemoveDNSProviderRequest) String() string {
 func (*RemoveDNSProviderRequest) ProtoMessage() {}
 
 func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[102]
+	mi := &file_control_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6239,7 +6379,7 @@ func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{102}
+	return file_control_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *RemoveDNSProviderRequest) GetName() string {
@@ -6264,7 +6404,7 @@ type GetEdgeRequest struct {
 
 func (x *GetEdgeRequest) Reset() {
 	*x = GetEdgeRequest{}
-	mi := &file_control_proto_msgTypes[103]
+	mi := &file_control_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6276,7 +6416,7 @@ func (x *GetEdgeRequest) String() string {
 func (*GetEdgeRequest) ProtoMessage() {}
 
 func (x *GetEdgeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[103]
+	mi := &file_control_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6289,7 +6429,7 @@ func (x *GetEdgeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEdgeRequest.ProtoReflect.Descriptor instead.
 func (*GetEdgeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{103}
+	return file_control_proto_rawDescGZIP(), []int{106}
 }
 
 type PutAddressRequest struct {
@@ -6305,7 +6445,7 @@ type PutAddressRequest struct {
 
 func (x *PutAddressRequest) Reset() {
 	*x = PutAddressRequest{}
-	mi := &file_control_proto_msgTypes[104]
+	mi := &file_control_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6317,7 +6457,7 @@ func (x *PutAddressRequest) String() string {
 func (*PutAddressRequest) ProtoMessage() {}
 
 func (x *PutAddressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[104]
+	mi := &file_control_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6330,7 +6470,7 @@ func (x *PutAddressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAddressRequest.ProtoReflect.Descriptor instead.
 func (*PutAddressRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{104}
+	return file_control_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *PutAddressRequest) GetAddress() string {
@@ -6378,7 +6518,7 @@ type RemoveAddressRequest struct {
 
 func (x *RemoveAddressRequest) Reset() {
 	*x = RemoveAddressRequest{}
-	mi := &file_control_proto_msgTypes[105]
+	mi := &file_control_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6390,7 +6530,7 @@ func (x *RemoveAddressRequest) String() string {
 func (*RemoveAddressRequest) ProtoMessage() {}
 
 func (x *RemoveAddressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[105]
+	mi := &file_control_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6403,7 +6543,7 @@ func (x *RemoveAddressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAddressRequest.ProtoReflect.Descriptor instead.
 func (*RemoveAddressRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{105}
+	return file_control_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *RemoveAddressRequest) GetAddress() string {
@@ -6428,7 +6568,7 @@ type ListDrainsRequest struct {
 
 func (x *ListDrainsRequest) Reset() {
 	*x = ListDrainsRequest{}
-	mi := &file_control_proto_msgTypes[106]
+	mi := &file_control_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6440,7 +6580,7 @@ func (x *ListDrainsRequest) String() string {
 func (*ListDrainsRequest) ProtoMessage() {}
 
 func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[106]
+	mi := &file_control_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6453,7 +6593,7 @@ func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDrainsRequest.ProtoReflect.Descriptor instead.
 func (*ListDrainsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{106}
+	return file_control_proto_rawDescGZIP(), []int{109}
 }
 
 type PutDrainRequest struct {
@@ -6469,7 +6609,7 @@ type PutDrainRequest struct {
 
 func (x *PutDrainRequest) Reset() {
 	*x = PutDrainRequest{}
-	mi := &file_control_proto_msgTypes[107]
+	mi := &file_control_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6481,7 +6621,7 @@ func (x *PutDrainRequest) String() string {
 func (*PutDrainRequest) ProtoMessage() {}
 
 func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[107]
+	mi := &file_control_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6494,7 +6634,7 @@ func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDrainRequest.ProtoReflect.Descriptor instead.
 func (*PutDrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{107}
+	return file_control_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *PutDrainRequest) GetName() string {
@@ -6542,7 +6682,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_control_proto_msgTypes[108]
+	mi := &file_control_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6554,7 +6694,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[108]
+	mi := &file_control_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6567,7 +6707,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{108}
+	return file_control_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *DrainRequest) GetName() string {
@@ -6598,7 +6738,7 @@ type PutChannelRequest struct {
 
 func (x *PutChannelRequest) Reset() {
 	*x = PutChannelRequest{}
-	mi := &file_control_proto_msgTypes[109]
+	mi := &file_control_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6610,7 +6750,7 @@ func (x *PutChannelRequest) String() string {
 func (*PutChannelRequest) ProtoMessage() {}
 
 func (x *PutChannelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[109]
+	mi := &file_control_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6623,7 +6763,7 @@ func (x *PutChannelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutChannelRequest.ProtoReflect.Descriptor instead.
 func (*PutChannelRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{109}
+	return file_control_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *PutChannelRequest) GetApp() string {
@@ -6680,7 +6820,7 @@ type ChannelRequest struct {
 
 func (x *ChannelRequest) Reset() {
 	*x = ChannelRequest{}
-	mi := &file_control_proto_msgTypes[110]
+	mi := &file_control_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6692,7 +6832,7 @@ func (x *ChannelRequest) String() string {
 func (*ChannelRequest) ProtoMessage() {}
 
 func (x *ChannelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[110]
+	mi := &file_control_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6705,7 +6845,7 @@ func (x *ChannelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelRequest.ProtoReflect.Descriptor instead.
 func (*ChannelRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{110}
+	return file_control_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *ChannelRequest) GetApp() string {
@@ -6748,7 +6888,7 @@ type SilenceRequest struct {
 
 func (x *SilenceRequest) Reset() {
 	*x = SilenceRequest{}
-	mi := &file_control_proto_msgTypes[111]
+	mi := &file_control_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6760,7 +6900,7 @@ func (x *SilenceRequest) String() string {
 func (*SilenceRequest) ProtoMessage() {}
 
 func (x *SilenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[111]
+	mi := &file_control_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6773,7 +6913,7 @@ func (x *SilenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SilenceRequest.ProtoReflect.Descriptor instead.
 func (*SilenceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{111}
+	return file_control_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *SilenceRequest) GetApp() string {
@@ -6814,7 +6954,7 @@ type PublishConsoleRequest struct {
 
 func (x *PublishConsoleRequest) Reset() {
 	*x = PublishConsoleRequest{}
-	mi := &file_control_proto_msgTypes[112]
+	mi := &file_control_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6826,7 +6966,7 @@ func (x *PublishConsoleRequest) String() string {
 func (*PublishConsoleRequest) ProtoMessage() {}
 
 func (x *PublishConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[112]
+	mi := &file_control_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6839,7 +6979,7 @@ func (x *PublishConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishConsoleRequest.ProtoReflect.Descriptor instead.
 func (*PublishConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{112}
+	return file_control_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *PublishConsoleRequest) GetName() string {
@@ -6864,7 +7004,7 @@ type ListRegistriesRequest struct {
 
 func (x *ListRegistriesRequest) Reset() {
 	*x = ListRegistriesRequest{}
-	mi := &file_control_proto_msgTypes[113]
+	mi := &file_control_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6876,7 +7016,7 @@ func (x *ListRegistriesRequest) String() string {
 func (*ListRegistriesRequest) ProtoMessage() {}
 
 func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[113]
+	mi := &file_control_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6889,7 +7029,7 @@ func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRegistriesRequest.ProtoReflect.Descriptor instead.
 func (*ListRegistriesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{113}
+	return file_control_proto_rawDescGZIP(), []int{116}
 }
 
 type PutRegistryRequest struct {
@@ -6904,7 +7044,7 @@ type PutRegistryRequest struct {
 
 func (x *PutRegistryRequest) Reset() {
 	*x = PutRegistryRequest{}
-	mi := &file_control_proto_msgTypes[114]
+	mi := &file_control_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6916,7 +7056,7 @@ func (x *PutRegistryRequest) String() string {
 func (*PutRegistryRequest) ProtoMessage() {}
 
 func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[114]
+	mi := &file_control_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6929,7 +7069,7 @@ func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRegistryRequest.ProtoReflect.Descriptor instead.
 func (*PutRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{114}
+	return file_control_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *PutRegistryRequest) GetServer() string {
@@ -6970,7 +7110,7 @@ type RemoveRegistryRequest struct {
 
 func (x *RemoveRegistryRequest) Reset() {
 	*x = RemoveRegistryRequest{}
-	mi := &file_control_proto_msgTypes[115]
+	mi := &file_control_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6982,7 +7122,7 @@ func (x *RemoveRegistryRequest) String() string {
 func (*RemoveRegistryRequest) ProtoMessage() {}
 
 func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[115]
+	mi := &file_control_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6995,7 +7135,7 @@ func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegistryRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{115}
+	return file_control_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *RemoveRegistryRequest) GetServer() string {
@@ -7020,7 +7160,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_control_proto_msgTypes[116]
+	mi := &file_control_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7032,7 +7172,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[116]
+	mi := &file_control_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7045,7 +7185,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{116}
+	return file_control_proto_rawDescGZIP(), []int{119}
 }
 
 type CreateTokenRequest struct {
@@ -7063,7 +7203,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_control_proto_msgTypes[117]
+	mi := &file_control_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7075,7 +7215,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[117]
+	mi := &file_control_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7088,7 +7228,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{117}
+	return file_control_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *CreateTokenRequest) GetName() string {
@@ -7150,7 +7290,7 @@ type CreateTokenReply struct {
 
 func (x *CreateTokenReply) Reset() {
 	*x = CreateTokenReply{}
-	mi := &file_control_proto_msgTypes[118]
+	mi := &file_control_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7162,7 +7302,7 @@ func (x *CreateTokenReply) String() string {
 func (*CreateTokenReply) ProtoMessage() {}
 
 func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[118]
+	mi := &file_control_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7175,7 +7315,7 @@ func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenReply.ProtoReflect.Descriptor instead.
 func (*CreateTokenReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{118}
+	return file_control_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *CreateTokenReply) GetToken() []byte {
@@ -7202,7 +7342,7 @@ type TokenRequest struct {
 
 func (x *TokenRequest) Reset() {
 	*x = TokenRequest{}
-	mi := &file_control_proto_msgTypes[119]
+	mi := &file_control_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7214,7 +7354,7 @@ func (x *TokenRequest) String() string {
 func (*TokenRequest) ProtoMessage() {}
 
 func (x *TokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[119]
+	mi := &file_control_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7227,7 +7367,7 @@ func (x *TokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRequest.ProtoReflect.Descriptor instead.
 func (*TokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{119}
+	return file_control_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *TokenRequest) GetToken() string {
@@ -7254,7 +7394,7 @@ type RotateJoinTokenRequest struct {
 
 func (x *RotateJoinTokenRequest) Reset() {
 	*x = RotateJoinTokenRequest{}
-	mi := &file_control_proto_msgTypes[120]
+	mi := &file_control_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7266,7 +7406,7 @@ func (x *RotateJoinTokenRequest) String() string {
 func (*RotateJoinTokenRequest) ProtoMessage() {}
 
 func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[120]
+	mi := &file_control_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7279,7 +7419,7 @@ func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*RotateJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{120}
+	return file_control_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *RotateJoinTokenRequest) GetRole() string {
@@ -7304,7 +7444,7 @@ type GetLoginsRequest struct {
 
 func (x *GetLoginsRequest) Reset() {
 	*x = GetLoginsRequest{}
-	mi := &file_control_proto_msgTypes[121]
+	mi := &file_control_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7316,7 +7456,7 @@ func (x *GetLoginsRequest) String() string {
 func (*GetLoginsRequest) ProtoMessage() {}
 
 func (x *GetLoginsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[121]
+	mi := &file_control_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7329,7 +7469,7 @@ func (x *GetLoginsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoginsRequest.ProtoReflect.Descriptor instead.
 func (*GetLoginsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{121}
+	return file_control_proto_rawDescGZIP(), []int{124}
 }
 
 type PutLoginProviderRequest struct {
@@ -7343,7 +7483,7 @@ type PutLoginProviderRequest struct {
 
 func (x *PutLoginProviderRequest) Reset() {
 	*x = PutLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[122]
+	mi := &file_control_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7355,7 +7495,7 @@ func (x *PutLoginProviderRequest) String() string {
 func (*PutLoginProviderRequest) ProtoMessage() {}
 
 func (x *PutLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[122]
+	mi := &file_control_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7368,7 +7508,7 @@ func (x *PutLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{122}
+	return file_control_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *PutLoginProviderRequest) GetProvider() []byte {
@@ -7401,7 +7541,7 @@ type RemoveLoginProviderRequest struct {
 
 func (x *RemoveLoginProviderRequest) Reset() {
 	*x = RemoveLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[123]
+	mi := &file_control_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7413,7 +7553,7 @@ func (x *RemoveLoginProviderRequest) String() string {
 func (*RemoveLoginProviderRequest) ProtoMessage() {}
 
 func (x *RemoveLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[123]
+	mi := &file_control_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7426,7 +7566,7 @@ func (x *RemoveLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{123}
+	return file_control_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *RemoveLoginProviderRequest) GetRequestId() string {
@@ -7446,7 +7586,7 @@ type PutLoginRuleRequest struct {
 
 func (x *PutLoginRuleRequest) Reset() {
 	*x = PutLoginRuleRequest{}
-	mi := &file_control_proto_msgTypes[124]
+	mi := &file_control_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7458,7 +7598,7 @@ func (x *PutLoginRuleRequest) String() string {
 func (*PutLoginRuleRequest) ProtoMessage() {}
 
 func (x *PutLoginRuleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[124]
+	mi := &file_control_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7471,7 +7611,7 @@ func (x *PutLoginRuleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLoginRuleRequest.ProtoReflect.Descriptor instead.
 func (*PutLoginRuleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{124}
+	return file_control_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *PutLoginRuleRequest) GetRule() []byte {
@@ -7499,7 +7639,7 @@ type LoginNameRequest struct {
 
 func (x *LoginNameRequest) Reset() {
 	*x = LoginNameRequest{}
-	mi := &file_control_proto_msgTypes[125]
+	mi := &file_control_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7511,7 +7651,7 @@ func (x *LoginNameRequest) String() string {
 func (*LoginNameRequest) ProtoMessage() {}
 
 func (x *LoginNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[125]
+	mi := &file_control_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7524,7 +7664,7 @@ func (x *LoginNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginNameRequest.ProtoReflect.Descriptor instead.
 func (*LoginNameRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{125}
+	return file_control_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *LoginNameRequest) GetName() string {
@@ -7556,7 +7696,7 @@ type GetLoginProviderRequest struct {
 
 func (x *GetLoginProviderRequest) Reset() {
 	*x = GetLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[126]
+	mi := &file_control_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7568,7 +7708,7 @@ func (x *GetLoginProviderRequest) String() string {
 func (*GetLoginProviderRequest) ProtoMessage() {}
 
 func (x *GetLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[126]
+	mi := &file_control_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7581,7 +7721,7 @@ func (x *GetLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*GetLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{126}
+	return file_control_proto_rawDescGZIP(), []int{129}
 }
 
 type BeginLoginRequest struct {
@@ -7594,7 +7734,7 @@ type BeginLoginRequest struct {
 
 func (x *BeginLoginRequest) Reset() {
 	*x = BeginLoginRequest{}
-	mi := &file_control_proto_msgTypes[127]
+	mi := &file_control_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7606,7 +7746,7 @@ func (x *BeginLoginRequest) String() string {
 func (*BeginLoginRequest) ProtoMessage() {}
 
 func (x *BeginLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[127]
+	mi := &file_control_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7619,7 +7759,7 @@ func (x *BeginLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginLoginRequest.ProtoReflect.Descriptor instead.
 func (*BeginLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{127}
+	return file_control_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *BeginLoginRequest) GetSeed() string {
@@ -7645,7 +7785,7 @@ type BeginLoginReply struct {
 
 func (x *BeginLoginReply) Reset() {
 	*x = BeginLoginReply{}
-	mi := &file_control_proto_msgTypes[128]
+	mi := &file_control_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7657,7 +7797,7 @@ func (x *BeginLoginReply) String() string {
 func (*BeginLoginReply) ProtoMessage() {}
 
 func (x *BeginLoginReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[128]
+	mi := &file_control_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7670,7 +7810,7 @@ func (x *BeginLoginReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginLoginReply.ProtoReflect.Descriptor instead.
 func (*BeginLoginReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{128}
+	return file_control_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *BeginLoginReply) GetUrl() string {
@@ -7691,7 +7831,7 @@ type FinishLoginRequest struct {
 
 func (x *FinishLoginRequest) Reset() {
 	*x = FinishLoginRequest{}
-	mi := &file_control_proto_msgTypes[129]
+	mi := &file_control_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7703,7 +7843,7 @@ func (x *FinishLoginRequest) String() string {
 func (*FinishLoginRequest) ProtoMessage() {}
 
 func (x *FinishLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[129]
+	mi := &file_control_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7716,7 +7856,7 @@ func (x *FinishLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishLoginRequest.ProtoReflect.Descriptor instead.
 func (*FinishLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{129}
+	return file_control_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *FinishLoginRequest) GetBegun() *BeginLoginRequest {
@@ -7750,7 +7890,7 @@ type LoginReply struct {
 
 func (x *LoginReply) Reset() {
 	*x = LoginReply{}
-	mi := &file_control_proto_msgTypes[130]
+	mi := &file_control_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7762,7 +7902,7 @@ func (x *LoginReply) String() string {
 func (*LoginReply) ProtoMessage() {}
 
 func (x *LoginReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[130]
+	mi := &file_control_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7775,7 +7915,7 @@ func (x *LoginReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginReply.ProtoReflect.Descriptor instead.
 func (*LoginReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{130}
+	return file_control_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *LoginReply) GetToken() []byte {
@@ -7801,7 +7941,7 @@ type BeginDeviceLoginRequest struct {
 
 func (x *BeginDeviceLoginRequest) Reset() {
 	*x = BeginDeviceLoginRequest{}
-	mi := &file_control_proto_msgTypes[131]
+	mi := &file_control_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7813,7 +7953,7 @@ func (x *BeginDeviceLoginRequest) String() string {
 func (*BeginDeviceLoginRequest) ProtoMessage() {}
 
 func (x *BeginDeviceLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[131]
+	mi := &file_control_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7826,7 +7966,7 @@ func (x *BeginDeviceLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginDeviceLoginRequest.ProtoReflect.Descriptor instead.
 func (*BeginDeviceLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{131}
+	return file_control_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *BeginDeviceLoginRequest) GetFrom() string {
@@ -7845,7 +7985,7 @@ type DeviceLoginRequest struct {
 
 func (x *DeviceLoginRequest) Reset() {
 	*x = DeviceLoginRequest{}
-	mi := &file_control_proto_msgTypes[132]
+	mi := &file_control_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7857,7 +7997,7 @@ func (x *DeviceLoginRequest) String() string {
 func (*DeviceLoginRequest) ProtoMessage() {}
 
 func (x *DeviceLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[132]
+	mi := &file_control_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7870,7 +8010,7 @@ func (x *DeviceLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceLoginRequest.ProtoReflect.Descriptor instead.
 func (*DeviceLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{132}
+	return file_control_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *DeviceLoginRequest) GetRequest() string {
@@ -7889,7 +8029,7 @@ type LogInJobRequest struct {
 
 func (x *LogInJobRequest) Reset() {
 	*x = LogInJobRequest{}
-	mi := &file_control_proto_msgTypes[133]
+	mi := &file_control_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7901,7 +8041,7 @@ func (x *LogInJobRequest) String() string {
 func (*LogInJobRequest) ProtoMessage() {}
 
 func (x *LogInJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[133]
+	mi := &file_control_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7914,7 +8054,7 @@ func (x *LogInJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogInJobRequest.ProtoReflect.Descriptor instead.
 func (*LogInJobRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{133}
+	return file_control_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *LogInJobRequest) GetIdToken() string {
@@ -7932,7 +8072,7 @@ type GetCallerRequest struct {
 
 func (x *GetCallerRequest) Reset() {
 	*x = GetCallerRequest{}
-	mi := &file_control_proto_msgTypes[134]
+	mi := &file_control_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7944,7 +8084,7 @@ func (x *GetCallerRequest) String() string {
 func (*GetCallerRequest) ProtoMessage() {}
 
 func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[134]
+	mi := &file_control_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7957,7 +8097,7 @@ func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCallerRequest.ProtoReflect.Descriptor instead.
 func (*GetCallerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{134}
+	return file_control_proto_rawDescGZIP(), []int{137}
 }
 
 type OpenConsoleRequest struct {
@@ -7968,7 +8108,7 @@ type OpenConsoleRequest struct {
 
 func (x *OpenConsoleRequest) Reset() {
 	*x = OpenConsoleRequest{}
-	mi := &file_control_proto_msgTypes[135]
+	mi := &file_control_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7980,7 +8120,7 @@ func (x *OpenConsoleRequest) String() string {
 func (*OpenConsoleRequest) ProtoMessage() {}
 
 func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[135]
+	mi := &file_control_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7993,7 +8133,7 @@ func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenConsoleRequest.ProtoReflect.Descriptor instead.
 func (*OpenConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{135}
+	return file_control_proto_rawDescGZIP(), []int{138}
 }
 
 type SignInRequest struct {
@@ -8004,7 +8144,7 @@ type SignInRequest struct {
 
 func (x *SignInRequest) Reset() {
 	*x = SignInRequest{}
-	mi := &file_control_proto_msgTypes[136]
+	mi := &file_control_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8016,7 +8156,7 @@ func (x *SignInRequest) String() string {
 func (*SignInRequest) ProtoMessage() {}
 
 func (x *SignInRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[136]
+	mi := &file_control_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8029,7 +8169,7 @@ func (x *SignInRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInRequest.ProtoReflect.Descriptor instead.
 func (*SignInRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{136}
+	return file_control_proto_rawDescGZIP(), []int{139}
 }
 
 type SignOutRequest struct {
@@ -8040,7 +8180,7 @@ type SignOutRequest struct {
 
 func (x *SignOutRequest) Reset() {
 	*x = SignOutRequest{}
-	mi := &file_control_proto_msgTypes[137]
+	mi := &file_control_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8052,7 +8192,7 @@ func (x *SignOutRequest) String() string {
 func (*SignOutRequest) ProtoMessage() {}
 
 func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[137]
+	mi := &file_control_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8065,7 +8205,7 @@ func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutRequest.ProtoReflect.Descriptor instead.
 func (*SignOutRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{137}
+	return file_control_proto_rawDescGZIP(), []int{140}
 }
 
 type PassReply struct {
@@ -8079,7 +8219,7 @@ type PassReply struct {
 
 func (x *PassReply) Reset() {
 	*x = PassReply{}
-	mi := &file_control_proto_msgTypes[138]
+	mi := &file_control_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8091,7 +8231,7 @@ func (x *PassReply) String() string {
 func (*PassReply) ProtoMessage() {}
 
 func (x *PassReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[138]
+	mi := &file_control_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8104,7 +8244,7 @@ func (x *PassReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassReply.ProtoReflect.Descriptor instead.
 func (*PassReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{138}
+	return file_control_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *PassReply) GetSecret() string {
@@ -8136,7 +8276,7 @@ type ListPoolsRequest struct {
 
 func (x *ListPoolsRequest) Reset() {
 	*x = ListPoolsRequest{}
-	mi := &file_control_proto_msgTypes[139]
+	mi := &file_control_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8148,7 +8288,7 @@ func (x *ListPoolsRequest) String() string {
 func (*ListPoolsRequest) ProtoMessage() {}
 
 func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[139]
+	mi := &file_control_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8161,7 +8301,7 @@ func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolsRequest.ProtoReflect.Descriptor instead.
 func (*ListPoolsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{139}
+	return file_control_proto_rawDescGZIP(), []int{142}
 }
 
 type PutPoolRequest struct {
@@ -8174,7 +8314,7 @@ type PutPoolRequest struct {
 
 func (x *PutPoolRequest) Reset() {
 	*x = PutPoolRequest{}
-	mi := &file_control_proto_msgTypes[140]
+	mi := &file_control_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8186,7 +8326,7 @@ func (x *PutPoolRequest) String() string {
 func (*PutPoolRequest) ProtoMessage() {}
 
 func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[140]
+	mi := &file_control_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8199,7 +8339,7 @@ func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPoolRequest.ProtoReflect.Descriptor instead.
 func (*PutPoolRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{140}
+	return file_control_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *PutPoolRequest) GetPool() []byte {
@@ -8228,7 +8368,7 @@ type ListProcessesRequest struct {
 
 func (x *ListProcessesRequest) Reset() {
 	*x = ListProcessesRequest{}
-	mi := &file_control_proto_msgTypes[141]
+	mi := &file_control_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8240,7 +8380,7 @@ func (x *ListProcessesRequest) String() string {
 func (*ListProcessesRequest) ProtoMessage() {}
 
 func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[141]
+	mi := &file_control_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8253,7 +8393,7 @@ func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProcessesRequest.ProtoReflect.Descriptor instead.
 func (*ListProcessesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{141}
+	return file_control_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *ListProcessesRequest) GetApp() string {
@@ -8305,7 +8445,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_control_proto_msgTypes[142]
+	mi := &file_control_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8317,7 +8457,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[142]
+	mi := &file_control_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8330,7 +8470,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{142}
+	return file_control_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *RunRequest) GetApp() string {
@@ -8448,7 +8588,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_control_proto_msgTypes[143]
+	mi := &file_control_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8460,7 +8600,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[143]
+	mi := &file_control_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8473,7 +8613,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{143}
+	return file_control_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *Frame) GetKind() isFrame_Kind {
@@ -8692,7 +8832,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_control_proto_msgTypes[144]
+	mi := &file_control_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8704,7 +8844,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[144]
+	mi := &file_control_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8717,7 +8857,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{144}
+	return file_control_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *Open) GetKind() string {
@@ -8842,7 +8982,7 @@ type Resize struct {
 
 func (x *Resize) Reset() {
 	*x = Resize{}
-	mi := &file_control_proto_msgTypes[145]
+	mi := &file_control_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8854,7 +8994,7 @@ func (x *Resize) String() string {
 func (*Resize) ProtoMessage() {}
 
 func (x *Resize) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[145]
+	mi := &file_control_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8867,7 +9007,7 @@ func (x *Resize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resize.ProtoReflect.Descriptor instead.
 func (*Resize) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{145}
+	return file_control_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *Resize) GetRows() uint32 {
@@ -8893,7 +9033,7 @@ type Exit struct {
 
 func (x *Exit) Reset() {
 	*x = Exit{}
-	mi := &file_control_proto_msgTypes[146]
+	mi := &file_control_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8905,7 +9045,7 @@ func (x *Exit) String() string {
 func (*Exit) ProtoMessage() {}
 
 func (x *Exit) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[146]
+	mi := &file_control_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8918,7 +9058,7 @@ func (x *Exit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exit.ProtoReflect.Descriptor instead.
 func (*Exit) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{146}
+	return file_control_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *Exit) GetCode() int32 {
@@ -8941,7 +9081,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_control_proto_msgTypes[147]
+	mi := &file_control_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8953,7 +9093,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[147]
+	mi := &file_control_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8966,7 +9106,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{147}
+	return file_control_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *Failure) GetCode() string {
@@ -9162,7 +9302,15 @@ const file_control_proto_rawDesc = "" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x12\n" +
 	"\x04step\x18\x03 \x01(\tR\x04step\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x04 \x01(\tR\trequestId\"\x17\n" +
+	"request_id\x18\x04 \x01(\tR\trequestId\"M\n" +
+	"\x12KeepReleaseRequest\x12\x18\n" +
+	"\arelease\x18\x01 \x01(\fR\arelease\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x02 \x01(\tR\trequestId\"0\n" +
+	"\x18UploadReleaseFileRequest\x12\x14\n" +
+	"\x05chunk\x18\x01 \x01(\fR\x05chunk\"(\n" +
+	"\x12ReleaseFileRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\x17\n" +
 	"\x15GetBackupStoreRequest\"\xc0\x01\n" +
 	"\x15PutBackupStoreRequest\x12\x1a\n" +
 	"\bendpoint\x18\x01 \x01(\tR\bendpoint\x12\x16\n" +
@@ -9723,7 +9871,7 @@ const file_control_proto_rawDesc = "" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x16\n" +
-	"\x06object\x18\x04 \x01(\tR\x06object2\xads\n" +
+	"\x06object\x18\x04 \x01(\tR\x06object2\xddu\n" +
 	"\aControl\x12;\n" +
 	"\aGetRack\x12\x1a.slipway.v1.GetRackRequest\x1a\x14.slipway.v1.Document\x12=\n" +
 	"\fListTroubles\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12;\n" +
@@ -9915,6 +10063,10 @@ const file_control_proto_rawDesc = "" +
 	"\x0fListAuthorities\x12\".slipway.v1.ListAuthoritiesRequest\x1a\x15.slipway.v1.Documents\x12L\n" +
 	"\x0fRotateAuthority\x12\".slipway.v1.RotateAuthorityRequest\x1a\x15.slipway.v1.Documents\x12>\n" +
 	"\x06Backup\x12\x19.slipway.v1.BackupRequest\x1a\x17.slipway.v1.BackupChunk0\x01\x12B\n" +
+	"\x0eGetKeptRelease\x12\x1a.slipway.v1.GetRackRequest\x1a\x14.slipway.v1.Document\x12Z\n" +
+	"\x11UploadReleaseFile\x12$.slipway.v1.UploadReleaseFileRequest\x1a\x1d.slipway.v1.UploadSourceReply(\x01\x12@\n" +
+	"\vKeepRelease\x12\x1e.slipway.v1.KeepReleaseRequest\x1a\x11.slipway.v1.Empty\x12L\n" +
+	"\x0fReadReleaseFile\x12\x1e.slipway.v1.ReleaseFileRequest\x1a\x17.slipway.v1.BackupChunk0\x01\x12B\n" +
 	"\n" +
 	"ListImages\x12\x1d.slipway.v1.ListImagesRequest\x1a\x15.slipway.v1.Documents\x12B\n" +
 	"\tPushImage\x12\x1c.slipway.v1.PushImageRequest\x1a\x15.slipway.v1.Documents(\x01\x12J\n" +
@@ -9986,7 +10138,7 @@ func file_control_proto_rawDescGZIP() []byte {
 	return file_control_proto_rawDescData
 }
 
-var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 156)
+var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 159)
 var file_control_proto_goTypes = []any{
 	(*Empty)(nil),                             // 0: slipway.v1.Empty
 	(*Document)(nil),                          // 1: slipway.v1.Document
@@ -10019,149 +10171,152 @@ var file_control_proto_goTypes = []any{
 	(*RestoreVolumeRequest)(nil),              // 28: slipway.v1.RestoreVolumeRequest
 	(*UpgradeResourceRequest)(nil),            // 29: slipway.v1.UpgradeResourceRequest
 	(*ChangePasswordRequest)(nil),             // 30: slipway.v1.ChangePasswordRequest
-	(*GetBackupStoreRequest)(nil),             // 31: slipway.v1.GetBackupStoreRequest
-	(*PutBackupStoreRequest)(nil),             // 32: slipway.v1.PutBackupStoreRequest
-	(*RemoveBackupStoreRequest)(nil),          // 33: slipway.v1.RemoveBackupStoreRequest
-	(*SetRecoveryKeyRequest)(nil),             // 34: slipway.v1.SetRecoveryKeyRequest
-	(*GetAWSRequest)(nil),                     // 35: slipway.v1.GetAWSRequest
-	(*PutAWSRequest)(nil),                     // 36: slipway.v1.PutAWSRequest
-	(*RemoveAWSRequest)(nil),                  // 37: slipway.v1.RemoveAWSRequest
-	(*ServiceRequest)(nil),                    // 38: slipway.v1.ServiceRequest
-	(*RunJobRequest)(nil),                     // 39: slipway.v1.RunJobRequest
-	(*GetJobRequest)(nil),                     // 40: slipway.v1.GetJobRequest
-	(*QueueRequest)(nil),                      // 41: slipway.v1.QueueRequest
-	(*SetTimerRequest)(nil),                   // 42: slipway.v1.SetTimerRequest
-	(*LockAppRequest)(nil),                    // 43: slipway.v1.LockAppRequest
-	(*CloneAppRequest)(nil),                   // 44: slipway.v1.CloneAppRequest
-	(*BeginRestoreRequest)(nil),               // 45: slipway.v1.BeginRestoreRequest
-	(*OperationRequest)(nil),                  // 46: slipway.v1.OperationRequest
-	(*CloseNetworkRequest)(nil),               // 47: slipway.v1.CloseNetworkRequest
-	(*ExpireAppRequest)(nil),                  // 48: slipway.v1.ExpireAppRequest
-	(*PauseAppRequest)(nil),                   // 49: slipway.v1.PauseAppRequest
-	(*HasSourceRequest)(nil),                  // 50: slipway.v1.HasSourceRequest
-	(*HasSourceReply)(nil),                    // 51: slipway.v1.HasSourceReply
-	(*SourcePiece)(nil),                       // 52: slipway.v1.SourcePiece
-	(*UploadSourceRequest)(nil),               // 53: slipway.v1.UploadSourceRequest
-	(*UploadSourceReply)(nil),                 // 54: slipway.v1.UploadSourceReply
-	(*CreateBuildRequest)(nil),                // 55: slipway.v1.CreateBuildRequest
-	(*ChangeManifestRequest)(nil),             // 56: slipway.v1.ChangeManifestRequest
-	(*TemplateRequest)(nil),                   // 57: slipway.v1.TemplateRequest
-	(*CatalogueRequest)(nil),                  // 58: slipway.v1.CatalogueRequest
-	(*RenameAppRequest)(nil),                  // 59: slipway.v1.RenameAppRequest
-	(*SharedVariableRequest)(nil),             // 60: slipway.v1.SharedVariableRequest
-	(*RackDomainRequest)(nil),                 // 61: slipway.v1.RackDomainRequest
-	(*ListRepositoriesRequest)(nil),           // 62: slipway.v1.ListRepositoriesRequest
-	(*BuildChunk)(nil),                        // 63: slipway.v1.BuildChunk
-	(*ImportBuildRequest)(nil),                // 64: slipway.v1.ImportBuildRequest
-	(*WatchBuildRequest)(nil),                 // 65: slipway.v1.WatchBuildRequest
-	(*DiffReleasesRequest)(nil),               // 66: slipway.v1.DiffReleasesRequest
-	(*EnvReply)(nil),                          // 67: slipway.v1.EnvReply
-	(*SetEnvRequest)(nil),                     // 68: slipway.v1.SetEnvRequest
-	(*SetPipelineRequest)(nil),                // 69: slipway.v1.SetPipelineRequest
-	(*FreezeAppRequest)(nil),                  // 70: slipway.v1.FreezeAppRequest
-	(*ProposeRequest)(nil),                    // 71: slipway.v1.ProposeRequest
-	(*GetProposalRequest)(nil),                // 72: slipway.v1.GetProposalRequest
-	(*ScaleRequest)(nil),                      // 73: slipway.v1.ScaleRequest
-	(*WhyNotRequest)(nil),                     // 74: slipway.v1.WhyNotRequest
-	(*WhatIfRequest)(nil),                     // 75: slipway.v1.WhatIfRequest
-	(*NewNodes)(nil),                          // 76: slipway.v1.NewNodes
-	(*NewScale)(nil),                          // 77: slipway.v1.NewScale
-	(*CapacityRequest)(nil),                   // 78: slipway.v1.CapacityRequest
-	(*ListRisksRequest)(nil),                  // 79: slipway.v1.ListRisksRequest
-	(*NodeRequest)(nil),                       // 80: slipway.v1.NodeRequest
-	(*UpdateNodeRequest)(nil),                 // 81: slipway.v1.UpdateNodeRequest
-	(*ListServersRequest)(nil),                // 82: slipway.v1.ListServersRequest
-	(*SetEncryptionRequest)(nil),              // 83: slipway.v1.SetEncryptionRequest
-	(*PlanUpgradeRequest)(nil),                // 84: slipway.v1.PlanUpgradeRequest
-	(*FinishUpgradeRequest)(nil),              // 85: slipway.v1.FinishUpgradeRequest
-	(*ServerRequest)(nil),                     // 86: slipway.v1.ServerRequest
-	(*ListAuthoritiesRequest)(nil),            // 87: slipway.v1.ListAuthoritiesRequest
-	(*RotateAuthorityRequest)(nil),            // 88: slipway.v1.RotateAuthorityRequest
-	(*BackupRequest)(nil),                     // 89: slipway.v1.BackupRequest
-	(*BackupChunk)(nil),                       // 90: slipway.v1.BackupChunk
-	(*ListImagesRequest)(nil),                 // 91: slipway.v1.ListImagesRequest
-	(*PushImageRequest)(nil),                  // 92: slipway.v1.PushImageRequest
-	(*ListCertificatesRequest)(nil),           // 93: slipway.v1.ListCertificatesRequest
-	(*PutCertificateRequest)(nil),             // 94: slipway.v1.PutCertificateRequest
-	(*CertificateRequest)(nil),                // 95: slipway.v1.CertificateRequest
-	(*UseCertificateRequest)(nil),             // 96: slipway.v1.UseCertificateRequest
-	(*GetCertificateAuthorityRequest)(nil),    // 97: slipway.v1.GetCertificateAuthorityRequest
-	(*PutCertificateAuthorityRequest)(nil),    // 98: slipway.v1.PutCertificateAuthorityRequest
-	(*RemoveCertificateAuthorityRequest)(nil), // 99: slipway.v1.RemoveCertificateAuthorityRequest
-	(*ListDNSProvidersRequest)(nil),           // 100: slipway.v1.ListDNSProvidersRequest
-	(*PutDNSProviderRequest)(nil),             // 101: slipway.v1.PutDNSProviderRequest
-	(*RemoveDNSProviderRequest)(nil),          // 102: slipway.v1.RemoveDNSProviderRequest
-	(*GetEdgeRequest)(nil),                    // 103: slipway.v1.GetEdgeRequest
-	(*PutAddressRequest)(nil),                 // 104: slipway.v1.PutAddressRequest
-	(*RemoveAddressRequest)(nil),              // 105: slipway.v1.RemoveAddressRequest
-	(*ListDrainsRequest)(nil),                 // 106: slipway.v1.ListDrainsRequest
-	(*PutDrainRequest)(nil),                   // 107: slipway.v1.PutDrainRequest
-	(*DrainRequest)(nil),                      // 108: slipway.v1.DrainRequest
-	(*PutChannelRequest)(nil),                 // 109: slipway.v1.PutChannelRequest
-	(*ChannelRequest)(nil),                    // 110: slipway.v1.ChannelRequest
-	(*SilenceRequest)(nil),                    // 111: slipway.v1.SilenceRequest
-	(*PublishConsoleRequest)(nil),             // 112: slipway.v1.PublishConsoleRequest
-	(*ListRegistriesRequest)(nil),             // 113: slipway.v1.ListRegistriesRequest
-	(*PutRegistryRequest)(nil),                // 114: slipway.v1.PutRegistryRequest
-	(*RemoveRegistryRequest)(nil),             // 115: slipway.v1.RemoveRegistryRequest
-	(*ListTokensRequest)(nil),                 // 116: slipway.v1.ListTokensRequest
-	(*CreateTokenRequest)(nil),                // 117: slipway.v1.CreateTokenRequest
-	(*CreateTokenReply)(nil),                  // 118: slipway.v1.CreateTokenReply
-	(*TokenRequest)(nil),                      // 119: slipway.v1.TokenRequest
-	(*RotateJoinTokenRequest)(nil),            // 120: slipway.v1.RotateJoinTokenRequest
-	(*GetLoginsRequest)(nil),                  // 121: slipway.v1.GetLoginsRequest
-	(*PutLoginProviderRequest)(nil),           // 122: slipway.v1.PutLoginProviderRequest
-	(*RemoveLoginProviderRequest)(nil),        // 123: slipway.v1.RemoveLoginProviderRequest
-	(*PutLoginRuleRequest)(nil),               // 124: slipway.v1.PutLoginRuleRequest
-	(*LoginNameRequest)(nil),                  // 125: slipway.v1.LoginNameRequest
-	(*GetLoginProviderRequest)(nil),           // 126: slipway.v1.GetLoginProviderRequest
-	(*BeginLoginRequest)(nil),                 // 127: slipway.v1.BeginLoginRequest
-	(*BeginLoginReply)(nil),                   // 128: slipway.v1.BeginLoginReply
-	(*FinishLoginRequest)(nil),                // 129: slipway.v1.FinishLoginRequest
-	(*LoginReply)(nil),                        // 130: slipway.v1.LoginReply
-	(*BeginDeviceLoginRequest)(nil),           // 131: slipway.v1.BeginDeviceLoginRequest
-	(*DeviceLoginRequest)(nil),                // 132: slipway.v1.DeviceLoginRequest
-	(*LogInJobRequest)(nil),                   // 133: slipway.v1.LogInJobRequest
-	(*GetCallerRequest)(nil),                  // 134: slipway.v1.GetCallerRequest
-	(*OpenConsoleRequest)(nil),                // 135: slipway.v1.OpenConsoleRequest
-	(*SignInRequest)(nil),                     // 136: slipway.v1.SignInRequest
-	(*SignOutRequest)(nil),                    // 137: slipway.v1.SignOutRequest
-	(*PassReply)(nil),                         // 138: slipway.v1.PassReply
-	(*ListPoolsRequest)(nil),                  // 139: slipway.v1.ListPoolsRequest
-	(*PutPoolRequest)(nil),                    // 140: slipway.v1.PutPoolRequest
-	(*ListProcessesRequest)(nil),              // 141: slipway.v1.ListProcessesRequest
-	(*RunRequest)(nil),                        // 142: slipway.v1.RunRequest
-	(*Frame)(nil),                             // 143: slipway.v1.Frame
-	(*Open)(nil),                              // 144: slipway.v1.Open
-	(*Resize)(nil),                            // 145: slipway.v1.Resize
-	(*Exit)(nil),                              // 146: slipway.v1.Exit
-	(*Failure)(nil),                           // 147: slipway.v1.Failure
-	nil,                                       // 148: slipway.v1.ApplyRackRequest.SecretsEntry
-	nil,                                       // 149: slipway.v1.SetPreviewsRequest.SetEntry
-	nil,                                       // 150: slipway.v1.EnvReply.EnvEntry
-	nil,                                       // 151: slipway.v1.SetEnvRequest.SetEntry
-	nil,                                       // 152: slipway.v1.NewScale.CountsEntry
-	nil,                                       // 153: slipway.v1.UpdateNodeRequest.LabelsEntry
-	nil,                                       // 154: slipway.v1.PutDNSProviderRequest.VariablesEntry
-	nil,                                       // 155: slipway.v1.RunRequest.EnvEntry
+	(*KeepReleaseRequest)(nil),                // 31: slipway.v1.KeepReleaseRequest
+	(*UploadReleaseFileRequest)(nil),          // 32: slipway.v1.UploadReleaseFileRequest
+	(*ReleaseFileRequest)(nil),                // 33: slipway.v1.ReleaseFileRequest
+	(*GetBackupStoreRequest)(nil),             // 34: slipway.v1.GetBackupStoreRequest
+	(*PutBackupStoreRequest)(nil),             // 35: slipway.v1.PutBackupStoreRequest
+	(*RemoveBackupStoreRequest)(nil),          // 36: slipway.v1.RemoveBackupStoreRequest
+	(*SetRecoveryKeyRequest)(nil),             // 37: slipway.v1.SetRecoveryKeyRequest
+	(*GetAWSRequest)(nil),                     // 38: slipway.v1.GetAWSRequest
+	(*PutAWSRequest)(nil),                     // 39: slipway.v1.PutAWSRequest
+	(*RemoveAWSRequest)(nil),                  // 40: slipway.v1.RemoveAWSRequest
+	(*ServiceRequest)(nil),                    // 41: slipway.v1.ServiceRequest
+	(*RunJobRequest)(nil),                     // 42: slipway.v1.RunJobRequest
+	(*GetJobRequest)(nil),                     // 43: slipway.v1.GetJobRequest
+	(*QueueRequest)(nil),                      // 44: slipway.v1.QueueRequest
+	(*SetTimerRequest)(nil),                   // 45: slipway.v1.SetTimerRequest
+	(*LockAppRequest)(nil),                    // 46: slipway.v1.LockAppRequest
+	(*CloneAppRequest)(nil),                   // 47: slipway.v1.CloneAppRequest
+	(*BeginRestoreRequest)(nil),               // 48: slipway.v1.BeginRestoreRequest
+	(*OperationRequest)(nil),                  // 49: slipway.v1.OperationRequest
+	(*CloseNetworkRequest)(nil),               // 50: slipway.v1.CloseNetworkRequest
+	(*ExpireAppRequest)(nil),                  // 51: slipway.v1.ExpireAppRequest
+	(*PauseAppRequest)(nil),                   // 52: slipway.v1.PauseAppRequest
+	(*HasSourceRequest)(nil),                  // 53: slipway.v1.HasSourceRequest
+	(*HasSourceReply)(nil),                    // 54: slipway.v1.HasSourceReply
+	(*SourcePiece)(nil),                       // 55: slipway.v1.SourcePiece
+	(*UploadSourceRequest)(nil),               // 56: slipway.v1.UploadSourceRequest
+	(*UploadSourceReply)(nil),                 // 57: slipway.v1.UploadSourceReply
+	(*CreateBuildRequest)(nil),                // 58: slipway.v1.CreateBuildRequest
+	(*ChangeManifestRequest)(nil),             // 59: slipway.v1.ChangeManifestRequest
+	(*TemplateRequest)(nil),                   // 60: slipway.v1.TemplateRequest
+	(*CatalogueRequest)(nil),                  // 61: slipway.v1.CatalogueRequest
+	(*RenameAppRequest)(nil),                  // 62: slipway.v1.RenameAppRequest
+	(*SharedVariableRequest)(nil),             // 63: slipway.v1.SharedVariableRequest
+	(*RackDomainRequest)(nil),                 // 64: slipway.v1.RackDomainRequest
+	(*ListRepositoriesRequest)(nil),           // 65: slipway.v1.ListRepositoriesRequest
+	(*BuildChunk)(nil),                        // 66: slipway.v1.BuildChunk
+	(*ImportBuildRequest)(nil),                // 67: slipway.v1.ImportBuildRequest
+	(*WatchBuildRequest)(nil),                 // 68: slipway.v1.WatchBuildRequest
+	(*DiffReleasesRequest)(nil),               // 69: slipway.v1.DiffReleasesRequest
+	(*EnvReply)(nil),                          // 70: slipway.v1.EnvReply
+	(*SetEnvRequest)(nil),                     // 71: slipway.v1.SetEnvRequest
+	(*SetPipelineRequest)(nil),                // 72: slipway.v1.SetPipelineRequest
+	(*FreezeAppRequest)(nil),                  // 73: slipway.v1.FreezeAppRequest
+	(*ProposeRequest)(nil),                    // 74: slipway.v1.ProposeRequest
+	(*GetProposalRequest)(nil),                // 75: slipway.v1.GetProposalRequest
+	(*ScaleRequest)(nil),                      // 76: slipway.v1.ScaleRequest
+	(*WhyNotRequest)(nil),                     // 77: slipway.v1.WhyNotRequest
+	(*WhatIfRequest)(nil),                     // 78: slipway.v1.WhatIfRequest
+	(*NewNodes)(nil),                          // 79: slipway.v1.NewNodes
+	(*NewScale)(nil),                          // 80: slipway.v1.NewScale
+	(*CapacityRequest)(nil),                   // 81: slipway.v1.CapacityRequest
+	(*ListRisksRequest)(nil),                  // 82: slipway.v1.ListRisksRequest
+	(*NodeRequest)(nil),                       // 83: slipway.v1.NodeRequest
+	(*UpdateNodeRequest)(nil),                 // 84: slipway.v1.UpdateNodeRequest
+	(*ListServersRequest)(nil),                // 85: slipway.v1.ListServersRequest
+	(*SetEncryptionRequest)(nil),              // 86: slipway.v1.SetEncryptionRequest
+	(*PlanUpgradeRequest)(nil),                // 87: slipway.v1.PlanUpgradeRequest
+	(*FinishUpgradeRequest)(nil),              // 88: slipway.v1.FinishUpgradeRequest
+	(*ServerRequest)(nil),                     // 89: slipway.v1.ServerRequest
+	(*ListAuthoritiesRequest)(nil),            // 90: slipway.v1.ListAuthoritiesRequest
+	(*RotateAuthorityRequest)(nil),            // 91: slipway.v1.RotateAuthorityRequest
+	(*BackupRequest)(nil),                     // 92: slipway.v1.BackupRequest
+	(*BackupChunk)(nil),                       // 93: slipway.v1.BackupChunk
+	(*ListImagesRequest)(nil),                 // 94: slipway.v1.ListImagesRequest
+	(*PushImageRequest)(nil),                  // 95: slipway.v1.PushImageRequest
+	(*ListCertificatesRequest)(nil),           // 96: slipway.v1.ListCertificatesRequest
+	(*PutCertificateRequest)(nil),             // 97: slipway.v1.PutCertificateRequest
+	(*CertificateRequest)(nil),                // 98: slipway.v1.CertificateRequest
+	(*UseCertificateRequest)(nil),             // 99: slipway.v1.UseCertificateRequest
+	(*GetCertificateAuthorityRequest)(nil),    // 100: slipway.v1.GetCertificateAuthorityRequest
+	(*PutCertificateAuthorityRequest)(nil),    // 101: slipway.v1.PutCertificateAuthorityRequest
+	(*RemoveCertificateAuthorityRequest)(nil), // 102: slipway.v1.RemoveCertificateAuthorityRequest
+	(*ListDNSProvidersRequest)(nil),           // 103: slipway.v1.ListDNSProvidersRequest
+	(*PutDNSProviderRequest)(nil),             // 104: slipway.v1.PutDNSProviderRequest
+	(*RemoveDNSProviderRequest)(nil),          // 105: slipway.v1.RemoveDNSProviderRequest
+	(*GetEdgeRequest)(nil),                    // 106: slipway.v1.GetEdgeRequest
+	(*PutAddressRequest)(nil),                 // 107: slipway.v1.PutAddressRequest
+	(*RemoveAddressRequest)(nil),              // 108: slipway.v1.RemoveAddressRequest
+	(*ListDrainsRequest)(nil),                 // 109: slipway.v1.ListDrainsRequest
+	(*PutDrainRequest)(nil),                   // 110: slipway.v1.PutDrainRequest
+	(*DrainRequest)(nil),                      // 111: slipway.v1.DrainRequest
+	(*PutChannelRequest)(nil),                 // 112: slipway.v1.PutChannelRequest
+	(*ChannelRequest)(nil),                    // 113: slipway.v1.ChannelRequest
+	(*SilenceRequest)(nil),                    // 114: slipway.v1.SilenceRequest
+	(*PublishConsoleRequest)(nil),             // 115: slipway.v1.PublishConsoleRequest
+	(*ListRegistriesRequest)(nil),             // 116: slipway.v1.ListRegistriesRequest
+	(*PutRegistryRequest)(nil),                // 117: slipway.v1.PutRegistryRequest
+	(*RemoveRegistryRequest)(nil),             // 118: slipway.v1.RemoveRegistryRequest
+	(*ListTokensRequest)(nil),                 // 119: slipway.v1.ListTokensRequest
+	(*CreateTokenRequest)(nil),                // 120: slipway.v1.CreateTokenRequest
+	(*CreateTokenReply)(nil),                  // 121: slipway.v1.CreateTokenReply
+	(*TokenRequest)(nil),                      // 122: slipway.v1.TokenRequest
+	(*RotateJoinTokenRequest)(nil),            // 123: slipway.v1.RotateJoinTokenRequest
+	(*GetLoginsRequest)(nil),                  // 124: slipway.v1.GetLoginsRequest
+	(*PutLoginProviderRequest)(nil),           // 125: slipway.v1.PutLoginProviderRequest
+	(*RemoveLoginProviderRequest)(nil),        // 126: slipway.v1.RemoveLoginProviderRequest
+	(*PutLoginRuleRequest)(nil),               // 127: slipway.v1.PutLoginRuleRequest
+	(*LoginNameRequest)(nil),                  // 128: slipway.v1.LoginNameRequest
+	(*GetLoginProviderRequest)(nil),           // 129: slipway.v1.GetLoginProviderRequest
+	(*BeginLoginRequest)(nil),                 // 130: slipway.v1.BeginLoginRequest
+	(*BeginLoginReply)(nil),                   // 131: slipway.v1.BeginLoginReply
+	(*FinishLoginRequest)(nil),                // 132: slipway.v1.FinishLoginRequest
+	(*LoginReply)(nil),                        // 133: slipway.v1.LoginReply
+	(*BeginDeviceLoginRequest)(nil),           // 134: slipway.v1.BeginDeviceLoginRequest
+	(*DeviceLoginRequest)(nil),                // 135: slipway.v1.DeviceLoginRequest
+	(*LogInJobRequest)(nil),                   // 136: slipway.v1.LogInJobRequest
+	(*GetCallerRequest)(nil),                  // 137: slipway.v1.GetCallerRequest
+	(*OpenConsoleRequest)(nil),                // 138: slipway.v1.OpenConsoleRequest
+	(*SignInRequest)(nil),                     // 139: slipway.v1.SignInRequest
+	(*SignOutRequest)(nil),                    // 140: slipway.v1.SignOutRequest
+	(*PassReply)(nil),                         // 141: slipway.v1.PassReply
+	(*ListPoolsRequest)(nil),                  // 142: slipway.v1.ListPoolsRequest
+	(*PutPoolRequest)(nil),                    // 143: slipway.v1.PutPoolRequest
+	(*ListProcessesRequest)(nil),              // 144: slipway.v1.ListProcessesRequest
+	(*RunRequest)(nil),                        // 145: slipway.v1.RunRequest
+	(*Frame)(nil),                             // 146: slipway.v1.Frame
+	(*Open)(nil),                              // 147: slipway.v1.Open
+	(*Resize)(nil),                            // 148: slipway.v1.Resize
+	(*Exit)(nil),                              // 149: slipway.v1.Exit
+	(*Failure)(nil),                           // 150: slipway.v1.Failure
+	nil,                                       // 151: slipway.v1.ApplyRackRequest.SecretsEntry
+	nil,                                       // 152: slipway.v1.SetPreviewsRequest.SetEntry
+	nil,                                       // 153: slipway.v1.EnvReply.EnvEntry
+	nil,                                       // 154: slipway.v1.SetEnvRequest.SetEntry
+	nil,                                       // 155: slipway.v1.NewScale.CountsEntry
+	nil,                                       // 156: slipway.v1.UpdateNodeRequest.LabelsEntry
+	nil,                                       // 157: slipway.v1.PutDNSProviderRequest.VariablesEntry
+	nil,                                       // 158: slipway.v1.RunRequest.EnvEntry
 }
 var file_control_proto_depIdxs = []int32{
-	148, // 0: slipway.v1.ApplyRackRequest.secrets:type_name -> slipway.v1.ApplyRackRequest.SecretsEntry
-	149, // 1: slipway.v1.SetPreviewsRequest.set:type_name -> slipway.v1.SetPreviewsRequest.SetEntry
-	52,  // 2: slipway.v1.HasSourceReply.pieces:type_name -> slipway.v1.SourcePiece
-	150, // 3: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
-	151, // 4: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
-	76,  // 5: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
-	77,  // 6: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
-	152, // 7: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
-	153, // 8: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
-	154, // 9: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
-	127, // 10: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
-	155, // 11: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
-	144, // 12: slipway.v1.Frame.open:type_name -> slipway.v1.Open
-	145, // 13: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
-	146, // 14: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
-	147, // 15: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
+	151, // 0: slipway.v1.ApplyRackRequest.secrets:type_name -> slipway.v1.ApplyRackRequest.SecretsEntry
+	152, // 1: slipway.v1.SetPreviewsRequest.set:type_name -> slipway.v1.SetPreviewsRequest.SetEntry
+	55,  // 2: slipway.v1.HasSourceReply.pieces:type_name -> slipway.v1.SourcePiece
+	153, // 3: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
+	154, // 4: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
+	79,  // 5: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
+	80,  // 6: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
+	155, // 7: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
+	156, // 8: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
+	157, // 9: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
+	130, // 10: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
+	158, // 11: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
+	147, // 12: slipway.v1.Frame.open:type_name -> slipway.v1.Open
+	148, // 13: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
+	149, // 14: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
+	150, // 15: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
 	3,   // 16: slipway.v1.Control.GetRack:input_type -> slipway.v1.GetRackRequest
 	8,   // 17: slipway.v1.Control.ListTroubles:input_type -> slipway.v1.AppRequest
 	6,   // 18: slipway.v1.Control.Events:input_type -> slipway.v1.EventsRequest
@@ -10171,30 +10326,30 @@ var file_control_proto_depIdxs = []int32{
 	8,   // 22: slipway.v1.Control.GetApp:input_type -> slipway.v1.AppRequest
 	8,   // 23: slipway.v1.Control.CreateApp:input_type -> slipway.v1.AppRequest
 	8,   // 24: slipway.v1.Control.DeleteApp:input_type -> slipway.v1.AppRequest
-	43,  // 25: slipway.v1.Control.LockApp:input_type -> slipway.v1.LockAppRequest
+	46,  // 25: slipway.v1.Control.LockApp:input_type -> slipway.v1.LockAppRequest
 	8,   // 26: slipway.v1.Control.MoveApp:input_type -> slipway.v1.AppRequest
 	9,   // 27: slipway.v1.Control.ListTeams:input_type -> slipway.v1.ListTeamsRequest
 	10,  // 28: slipway.v1.Control.PutTeam:input_type -> slipway.v1.PutTeamRequest
 	11,  // 29: slipway.v1.Control.RemoveTeam:input_type -> slipway.v1.TeamRequest
-	44,  // 30: slipway.v1.Control.CloneApp:input_type -> slipway.v1.CloneAppRequest
-	48,  // 31: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
+	47,  // 30: slipway.v1.Control.CloneApp:input_type -> slipway.v1.CloneAppRequest
+	51,  // 31: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
 	8,   // 32: slipway.v1.Control.GetNetwork:input_type -> slipway.v1.AppRequest
-	47,  // 33: slipway.v1.Control.CloseNetwork:input_type -> slipway.v1.CloseNetworkRequest
+	50,  // 33: slipway.v1.Control.CloseNetwork:input_type -> slipway.v1.CloseNetworkRequest
 	8,   // 34: slipway.v1.Control.StopApp:input_type -> slipway.v1.AppRequest
 	8,   // 35: slipway.v1.Control.StartApp:input_type -> slipway.v1.AppRequest
-	59,  // 36: slipway.v1.Control.RenameApp:input_type -> slipway.v1.RenameAppRequest
+	62,  // 36: slipway.v1.Control.RenameApp:input_type -> slipway.v1.RenameAppRequest
 	8,   // 37: slipway.v1.Control.GetManifest:input_type -> slipway.v1.AppRequest
-	56,  // 38: slipway.v1.Control.ChangeManifest:input_type -> slipway.v1.ChangeManifestRequest
-	57,  // 39: slipway.v1.Control.ListTemplates:input_type -> slipway.v1.TemplateRequest
-	57,  // 40: slipway.v1.Control.GetTemplate:input_type -> slipway.v1.TemplateRequest
+	59,  // 38: slipway.v1.Control.ChangeManifest:input_type -> slipway.v1.ChangeManifestRequest
+	60,  // 39: slipway.v1.Control.ListTemplates:input_type -> slipway.v1.TemplateRequest
+	60,  // 40: slipway.v1.Control.GetTemplate:input_type -> slipway.v1.TemplateRequest
 	3,   // 41: slipway.v1.Control.ListCatalogues:input_type -> slipway.v1.GetRackRequest
-	58,  // 42: slipway.v1.Control.PutCatalogue:input_type -> slipway.v1.CatalogueRequest
-	60,  // 43: slipway.v1.Control.ListSharedVariables:input_type -> slipway.v1.SharedVariableRequest
-	60,  // 44: slipway.v1.Control.PutSharedVariable:input_type -> slipway.v1.SharedVariableRequest
-	60,  // 45: slipway.v1.Control.RemoveSharedVariable:input_type -> slipway.v1.SharedVariableRequest
-	61,  // 46: slipway.v1.Control.SetRackDomain:input_type -> slipway.v1.RackDomainRequest
-	49,  // 47: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
-	38,  // 48: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
+	61,  // 42: slipway.v1.Control.PutCatalogue:input_type -> slipway.v1.CatalogueRequest
+	63,  // 43: slipway.v1.Control.ListSharedVariables:input_type -> slipway.v1.SharedVariableRequest
+	63,  // 44: slipway.v1.Control.PutSharedVariable:input_type -> slipway.v1.SharedVariableRequest
+	63,  // 45: slipway.v1.Control.RemoveSharedVariable:input_type -> slipway.v1.SharedVariableRequest
+	64,  // 46: slipway.v1.Control.SetRackDomain:input_type -> slipway.v1.RackDomainRequest
+	52,  // 47: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
+	41,  // 48: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
 	8,   // 49: slipway.v1.Control.CancelDeployment:input_type -> slipway.v1.AppRequest
 	8,   // 50: slipway.v1.Control.ContinueDeployment:input_type -> slipway.v1.AppRequest
 	8,   // 51: slipway.v1.Control.ListVolumes:input_type -> slipway.v1.AppRequest
@@ -10213,11 +10368,11 @@ var file_control_proto_depIdxs = []int32{
 	29,  // 64: slipway.v1.Control.UpgradeResource:input_type -> slipway.v1.UpgradeResourceRequest
 	30,  // 65: slipway.v1.Control.ChangePassword:input_type -> slipway.v1.ChangePasswordRequest
 	27,  // 66: slipway.v1.Control.PruneVolume:input_type -> slipway.v1.VolumeRequest
-	45,  // 67: slipway.v1.Control.BeginRestore:input_type -> slipway.v1.BeginRestoreRequest
-	44,  // 68: slipway.v1.Control.BeginClone:input_type -> slipway.v1.CloneAppRequest
-	46,  // 69: slipway.v1.Control.ListOperations:input_type -> slipway.v1.OperationRequest
-	46,  // 70: slipway.v1.Control.GetOperation:input_type -> slipway.v1.OperationRequest
-	46,  // 71: slipway.v1.Control.CancelOperation:input_type -> slipway.v1.OperationRequest
+	48,  // 67: slipway.v1.Control.BeginRestore:input_type -> slipway.v1.BeginRestoreRequest
+	47,  // 68: slipway.v1.Control.BeginClone:input_type -> slipway.v1.CloneAppRequest
+	49,  // 69: slipway.v1.Control.ListOperations:input_type -> slipway.v1.OperationRequest
+	49,  // 70: slipway.v1.Control.GetOperation:input_type -> slipway.v1.OperationRequest
+	49,  // 71: slipway.v1.Control.CancelOperation:input_type -> slipway.v1.OperationRequest
 	7,   // 72: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
 	8,   // 73: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
 	8,   // 74: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
@@ -10228,37 +10383,37 @@ var file_control_proto_depIdxs = []int32{
 	20,  // 79: slipway.v1.Control.FindDomains:input_type -> slipway.v1.DomainsRequest
 	8,   // 80: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
 	12,  // 81: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
-	50,  // 82: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
-	53,  // 83: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
-	55,  // 84: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
+	53,  // 82: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
+	56,  // 83: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
+	58,  // 84: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
 	8,   // 85: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
 	23,  // 86: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
 	23,  // 87: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
-	64,  // 88: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
-	65,  // 89: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
+	67,  // 88: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
+	68,  // 89: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
 	8,   // 90: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
 	23,  // 91: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
-	66,  // 92: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
+	69,  // 92: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
 	23,  // 93: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
-	68,  // 94: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
+	71,  // 94: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
 	23,  // 95: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
 	23,  // 96: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
 	23,  // 97: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
 	8,   // 98: slipway.v1.Control.ListPipelines:input_type -> slipway.v1.AppRequest
-	69,  // 99: slipway.v1.Control.SetPipeline:input_type -> slipway.v1.SetPipelineRequest
-	70,  // 100: slipway.v1.Control.FreezeApp:input_type -> slipway.v1.FreezeAppRequest
-	71,  // 101: slipway.v1.Control.PromoteFrom:input_type -> slipway.v1.ProposeRequest
-	71,  // 102: slipway.v1.Control.Propose:input_type -> slipway.v1.ProposeRequest
+	72,  // 99: slipway.v1.Control.SetPipeline:input_type -> slipway.v1.SetPipelineRequest
+	73,  // 100: slipway.v1.Control.FreezeApp:input_type -> slipway.v1.FreezeAppRequest
+	74,  // 101: slipway.v1.Control.PromoteFrom:input_type -> slipway.v1.ProposeRequest
+	74,  // 102: slipway.v1.Control.Propose:input_type -> slipway.v1.ProposeRequest
 	8,   // 103: slipway.v1.Control.ListProposals:input_type -> slipway.v1.AppRequest
-	72,  // 104: slipway.v1.Control.GetProposal:input_type -> slipway.v1.GetProposalRequest
+	75,  // 104: slipway.v1.Control.GetProposal:input_type -> slipway.v1.GetProposalRequest
 	23,  // 105: slipway.v1.Control.ApproveProposal:input_type -> slipway.v1.ObjectRequest
 	23,  // 106: slipway.v1.Control.RejectProposal:input_type -> slipway.v1.ObjectRequest
 	8,   // 107: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
 	23,  // 108: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
 	23,  // 109: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
 	8,   // 110: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
-	73,  // 111: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
-	38,  // 112: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
+	76,  // 111: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
+	41,  // 112: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
 	8,   // 113: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
 	23,  // 114: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
 	22,  // 115: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
@@ -10274,16 +10429,16 @@ var file_control_proto_depIdxs = []int32{
 	23,  // 125: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
 	24,  // 126: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
 	24,  // 127: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
-	31,  // 128: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
-	32,  // 129: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
-	33,  // 130: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
-	34,  // 131: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
-	31,  // 132: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
-	35,  // 133: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
-	36,  // 134: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
-	37,  // 135: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
+	34,  // 128: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
+	35,  // 129: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
+	36,  // 130: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
+	37,  // 131: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
+	34,  // 132: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
+	38,  // 133: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
+	39,  // 134: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
+	40,  // 135: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
 	3,   // 136: slipway.v1.Control.ListGitHosts:input_type -> slipway.v1.GetRackRequest
-	62,  // 137: slipway.v1.Control.ListRepositories:input_type -> slipway.v1.ListRepositoriesRequest
+	65,  // 137: slipway.v1.Control.ListRepositories:input_type -> slipway.v1.ListRepositoriesRequest
 	13,  // 138: slipway.v1.Control.PutGitHost:input_type -> slipway.v1.GitHostRequest
 	13,  // 139: slipway.v1.Control.RemoveGitHost:input_type -> slipway.v1.GitHostRequest
 	8,   // 140: slipway.v1.Control.ListGit:input_type -> slipway.v1.AppRequest
@@ -10295,319 +10450,327 @@ var file_control_proto_depIdxs = []int32{
 	16,  // 146: slipway.v1.Control.PauseGit:input_type -> slipway.v1.PauseGitRequest
 	17,  // 147: slipway.v1.Control.VisitPreview:input_type -> slipway.v1.VisitPreviewRequest
 	8,   // 148: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
-	42,  // 149: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
+	45,  // 149: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
 	23,  // 150: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
-	39,  // 151: slipway.v1.Control.RunJob:input_type -> slipway.v1.RunJobRequest
+	42,  // 151: slipway.v1.Control.RunJob:input_type -> slipway.v1.RunJobRequest
 	8,   // 152: slipway.v1.Control.ListJobs:input_type -> slipway.v1.AppRequest
-	40,  // 153: slipway.v1.Control.GetJob:input_type -> slipway.v1.GetJobRequest
+	43,  // 153: slipway.v1.Control.GetJob:input_type -> slipway.v1.GetJobRequest
 	23,  // 154: slipway.v1.Control.CancelJob:input_type -> slipway.v1.ObjectRequest
 	23,  // 155: slipway.v1.Control.RetryJob:input_type -> slipway.v1.ObjectRequest
 	0,   // 156: slipway.v1.Control.ListQueues:input_type -> slipway.v1.Empty
-	41,  // 157: slipway.v1.Control.PutQueue:input_type -> slipway.v1.QueueRequest
-	41,  // 158: slipway.v1.Control.RemoveQueue:input_type -> slipway.v1.QueueRequest
-	141, // 159: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
+	44,  // 157: slipway.v1.Control.PutQueue:input_type -> slipway.v1.QueueRequest
+	44,  // 158: slipway.v1.Control.RemoveQueue:input_type -> slipway.v1.QueueRequest
+	144, // 159: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
 	23,  // 160: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
 	23,  // 161: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
-	142, // 162: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
-	143, // 163: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
+	145, // 162: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
+	146, // 163: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
 	23,  // 164: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
-	38,  // 165: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
-	74,  // 166: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
-	75,  // 167: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
-	79,  // 168: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
-	78,  // 169: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
+	41,  // 165: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
+	77,  // 166: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
+	78,  // 167: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
+	82,  // 168: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
+	81,  // 169: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
 	5,   // 170: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
-	80,  // 171: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
-	80,  // 172: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
-	81,  // 173: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
-	80,  // 174: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
-	139, // 175: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
-	140, // 176: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
-	82,  // 177: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
-	86,  // 178: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
-	84,  // 179: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
-	85,  // 180: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
+	83,  // 171: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
+	83,  // 172: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
+	84,  // 173: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
+	83,  // 174: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
+	142, // 175: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
+	143, // 176: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
+	85,  // 177: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
+	89,  // 178: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
+	87,  // 179: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
+	88,  // 180: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
 	3,   // 181: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
-	83,  // 182: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
-	87,  // 183: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
-	88,  // 184: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
-	89,  // 185: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
-	91,  // 186: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
-	92,  // 187: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
-	113, // 188: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
-	114, // 189: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
-	115, // 190: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
-	93,  // 191: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
-	94,  // 192: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
-	95,  // 193: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
-	95,  // 194: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
-	96,  // 195: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
-	97,  // 196: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
-	98,  // 197: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
-	99,  // 198: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
-	100, // 199: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
-	101, // 200: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
-	102, // 201: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
-	103, // 202: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
-	104, // 203: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
-	105, // 204: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
-	106, // 205: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
-	107, // 206: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
-	108, // 207: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
-	108, // 208: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
-	8,   // 209: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
-	109, // 210: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
-	110, // 211: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
-	110, // 212: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
-	111, // 213: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
-	112, // 214: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
-	116, // 215: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
-	117, // 216: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
-	119, // 217: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
-	120, // 218: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
-	121, // 219: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
-	122, // 220: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
-	123, // 221: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
-	124, // 222: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
-	125, // 223: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
-	125, // 224: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
-	125, // 225: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
-	126, // 226: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
-	127, // 227: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
-	129, // 228: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
-	131, // 229: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
-	132, // 230: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
-	132, // 231: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
-	133, // 232: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
-	134, // 233: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
-	117, // 234: slipway.v1.Control.Invite:input_type -> slipway.v1.CreateTokenRequest
-	135, // 235: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
-	136, // 236: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
-	137, // 237: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
-	1,   // 238: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
-	2,   // 239: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
-	1,   // 240: slipway.v1.Control.Events:output_type -> slipway.v1.Document
-	1,   // 241: slipway.v1.Control.ExportRack:output_type -> slipway.v1.Document
-	1,   // 242: slipway.v1.Control.ApplyRack:output_type -> slipway.v1.Document
-	2,   // 243: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
-	1,   // 244: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
-	1,   // 245: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
-	0,   // 246: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
-	0,   // 247: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
-	0,   // 248: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
-	2,   // 249: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
-	1,   // 250: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
-	0,   // 251: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
-	1,   // 252: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
-	0,   // 253: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
-	1,   // 254: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
-	0,   // 255: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
-	1,   // 256: slipway.v1.Control.StopApp:output_type -> slipway.v1.Document
-	1,   // 257: slipway.v1.Control.StartApp:output_type -> slipway.v1.Document
-	1,   // 258: slipway.v1.Control.RenameApp:output_type -> slipway.v1.Document
-	1,   // 259: slipway.v1.Control.GetManifest:output_type -> slipway.v1.Document
-	1,   // 260: slipway.v1.Control.ChangeManifest:output_type -> slipway.v1.Document
-	1,   // 261: slipway.v1.Control.ListTemplates:output_type -> slipway.v1.Document
-	1,   // 262: slipway.v1.Control.GetTemplate:output_type -> slipway.v1.Document
-	1,   // 263: slipway.v1.Control.ListCatalogues:output_type -> slipway.v1.Document
-	0,   // 264: slipway.v1.Control.PutCatalogue:output_type -> slipway.v1.Empty
-	2,   // 265: slipway.v1.Control.ListSharedVariables:output_type -> slipway.v1.Documents
-	0,   // 266: slipway.v1.Control.PutSharedVariable:output_type -> slipway.v1.Empty
-	0,   // 267: slipway.v1.Control.RemoveSharedVariable:output_type -> slipway.v1.Empty
-	0,   // 268: slipway.v1.Control.SetRackDomain:output_type -> slipway.v1.Empty
-	1,   // 269: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
-	1,   // 270: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
-	1,   // 271: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
-	1,   // 272: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
-	2,   // 273: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
-	2,   // 274: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
-	1,   // 275: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
-	1,   // 276: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
-	1,   // 277: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
-	1,   // 278: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
-	0,   // 279: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
-	1,   // 280: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
-	1,   // 281: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
-	2,   // 282: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
-	1,   // 283: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
-	0,   // 284: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
-	2,   // 285: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
-	1,   // 286: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
-	1,   // 287: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
-	1,   // 288: slipway.v1.Control.PruneVolume:output_type -> slipway.v1.Document
-	1,   // 289: slipway.v1.Control.BeginRestore:output_type -> slipway.v1.Document
-	1,   // 290: slipway.v1.Control.BeginClone:output_type -> slipway.v1.Document
-	2,   // 291: slipway.v1.Control.ListOperations:output_type -> slipway.v1.Documents
-	1,   // 292: slipway.v1.Control.GetOperation:output_type -> slipway.v1.Document
-	1,   // 293: slipway.v1.Control.CancelOperation:output_type -> slipway.v1.Document
-	2,   // 294: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
-	1,   // 295: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
-	2,   // 296: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
-	2,   // 297: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
-	1,   // 298: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
-	2,   // 299: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
-	0,   // 300: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
-	2,   // 301: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
-	2,   // 302: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
-	1,   // 303: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
-	51,  // 304: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
-	54,  // 305: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
-	1,   // 306: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
-	2,   // 307: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
-	1,   // 308: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
-	63,  // 309: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
-	1,   // 310: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
-	143, // 311: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
-	2,   // 312: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
-	1,   // 313: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
-	1,   // 314: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
-	67,  // 315: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
-	1,   // 316: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
-	1,   // 317: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
-	1,   // 318: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
-	1,   // 319: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
-	2,   // 320: slipway.v1.Control.ListPipelines:output_type -> slipway.v1.Documents
-	0,   // 321: slipway.v1.Control.SetPipeline:output_type -> slipway.v1.Empty
-	0,   // 322: slipway.v1.Control.FreezeApp:output_type -> slipway.v1.Empty
-	1,   // 323: slipway.v1.Control.PromoteFrom:output_type -> slipway.v1.Document
-	1,   // 324: slipway.v1.Control.Propose:output_type -> slipway.v1.Document
-	2,   // 325: slipway.v1.Control.ListProposals:output_type -> slipway.v1.Documents
-	1,   // 326: slipway.v1.Control.GetProposal:output_type -> slipway.v1.Document
-	1,   // 327: slipway.v1.Control.ApproveProposal:output_type -> slipway.v1.Document
-	1,   // 328: slipway.v1.Control.RejectProposal:output_type -> slipway.v1.Document
-	2,   // 329: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
-	1,   // 330: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
-	1,   // 331: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
-	2,   // 332: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
-	1,   // 333: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
-	0,   // 334: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
-	2,   // 335: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
-	0,   // 336: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
-	1,   // 337: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
-	2,   // 338: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
-	1,   // 339: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
-	1,   // 340: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
-	0,   // 341: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
-	63,  // 342: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
-	0,   // 343: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
-	1,   // 344: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
-	1,   // 345: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
-	1,   // 346: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
-	1,   // 347: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
-	1,   // 348: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
-	1,   // 349: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
-	1,   // 350: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
-	1,   // 351: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
-	0,   // 352: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
-	0,   // 353: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
-	1,   // 354: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
-	1,   // 355: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
-	1,   // 356: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
-	0,   // 357: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
-	2,   // 358: slipway.v1.Control.ListGitHosts:output_type -> slipway.v1.Documents
-	2,   // 359: slipway.v1.Control.ListRepositories:output_type -> slipway.v1.Documents
-	1,   // 360: slipway.v1.Control.PutGitHost:output_type -> slipway.v1.Document
-	0,   // 361: slipway.v1.Control.RemoveGitHost:output_type -> slipway.v1.Empty
-	2,   // 362: slipway.v1.Control.ListGit:output_type -> slipway.v1.Documents
-	1,   // 363: slipway.v1.Control.ConnectGit:output_type -> slipway.v1.Document
-	0,   // 364: slipway.v1.Control.DisconnectGit:output_type -> slipway.v1.Empty
-	1,   // 365: slipway.v1.Control.DeployGit:output_type -> slipway.v1.Document
-	0,   // 366: slipway.v1.Control.SetPreviews:output_type -> slipway.v1.Empty
-	0,   // 367: slipway.v1.Control.ApprovePreview:output_type -> slipway.v1.Empty
-	0,   // 368: slipway.v1.Control.PauseGit:output_type -> slipway.v1.Empty
-	18,  // 369: slipway.v1.Control.VisitPreview:output_type -> slipway.v1.VisitPreviewReply
-	2,   // 370: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
-	1,   // 371: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
-	2,   // 372: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
-	1,   // 373: slipway.v1.Control.RunJob:output_type -> slipway.v1.Document
-	2,   // 374: slipway.v1.Control.ListJobs:output_type -> slipway.v1.Documents
-	1,   // 375: slipway.v1.Control.GetJob:output_type -> slipway.v1.Document
-	1,   // 376: slipway.v1.Control.CancelJob:output_type -> slipway.v1.Document
-	1,   // 377: slipway.v1.Control.RetryJob:output_type -> slipway.v1.Document
-	2,   // 378: slipway.v1.Control.ListQueues:output_type -> slipway.v1.Documents
-	0,   // 379: slipway.v1.Control.PutQueue:output_type -> slipway.v1.Empty
-	0,   // 380: slipway.v1.Control.RemoveQueue:output_type -> slipway.v1.Empty
-	2,   // 381: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
-	1,   // 382: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
-	0,   // 383: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
-	1,   // 384: slipway.v1.Control.Run:output_type -> slipway.v1.Document
-	143, // 385: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
-	1,   // 386: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
-	1,   // 387: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
-	1,   // 388: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
-	1,   // 389: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
-	2,   // 390: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
-	2,   // 391: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
-	2,   // 392: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
-	1,   // 393: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
-	1,   // 394: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
-	1,   // 395: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
-	0,   // 396: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
-	2,   // 397: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
-	1,   // 398: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
-	2,   // 399: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
-	0,   // 400: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
-	1,   // 401: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
-	1,   // 402: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
-	1,   // 403: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
-	1,   // 404: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
-	2,   // 405: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
-	2,   // 406: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
-	90,  // 407: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
-	2,   // 408: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
-	2,   // 409: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
-	2,   // 410: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
-	1,   // 411: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
-	0,   // 412: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
-	2,   // 413: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
-	1,   // 414: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
-	0,   // 415: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
-	0,   // 416: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
-	0,   // 417: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
-	1,   // 418: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
-	1,   // 419: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
-	0,   // 420: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
-	2,   // 421: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
-	1,   // 422: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
-	0,   // 423: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
-	1,   // 424: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
-	0,   // 425: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
-	0,   // 426: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
-	2,   // 427: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
-	1,   // 428: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
-	0,   // 429: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
-	2,   // 430: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
-	1,   // 431: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
-	1,   // 432: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
-	0,   // 433: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
-	0,   // 434: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
-	1,   // 435: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
-	0,   // 436: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
-	2,   // 437: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
-	118, // 438: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
-	0,   // 439: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
-	118, // 440: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
-	1,   // 441: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
-	1,   // 442: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
-	0,   // 443: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
-	1,   // 444: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
-	0,   // 445: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
-	0,   // 446: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
-	0,   // 447: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
-	1,   // 448: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
-	128, // 449: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
-	130, // 450: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
-	1,   // 451: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
-	1,   // 452: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
-	0,   // 453: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
-	130, // 454: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
-	1,   // 455: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
-	138, // 456: slipway.v1.Control.Invite:output_type -> slipway.v1.PassReply
-	138, // 457: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
-	138, // 458: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
-	0,   // 459: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
-	238, // [238:460] is the sub-list for method output_type
-	16,  // [16:238] is the sub-list for method input_type
+	86,  // 182: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
+	90,  // 183: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
+	91,  // 184: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
+	92,  // 185: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
+	3,   // 186: slipway.v1.Control.GetKeptRelease:input_type -> slipway.v1.GetRackRequest
+	32,  // 187: slipway.v1.Control.UploadReleaseFile:input_type -> slipway.v1.UploadReleaseFileRequest
+	31,  // 188: slipway.v1.Control.KeepRelease:input_type -> slipway.v1.KeepReleaseRequest
+	33,  // 189: slipway.v1.Control.ReadReleaseFile:input_type -> slipway.v1.ReleaseFileRequest
+	94,  // 190: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
+	95,  // 191: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
+	116, // 192: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
+	117, // 193: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
+	118, // 194: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
+	96,  // 195: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
+	97,  // 196: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
+	98,  // 197: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
+	98,  // 198: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
+	99,  // 199: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
+	100, // 200: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
+	101, // 201: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
+	102, // 202: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
+	103, // 203: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
+	104, // 204: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
+	105, // 205: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
+	106, // 206: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
+	107, // 207: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
+	108, // 208: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
+	109, // 209: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
+	110, // 210: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
+	111, // 211: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
+	111, // 212: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
+	8,   // 213: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
+	112, // 214: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
+	113, // 215: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
+	113, // 216: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
+	114, // 217: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
+	115, // 218: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
+	119, // 219: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
+	120, // 220: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
+	122, // 221: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
+	123, // 222: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
+	124, // 223: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
+	125, // 224: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
+	126, // 225: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
+	127, // 226: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
+	128, // 227: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
+	128, // 228: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
+	128, // 229: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
+	129, // 230: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
+	130, // 231: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
+	132, // 232: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
+	134, // 233: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
+	135, // 234: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	135, // 235: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	136, // 236: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
+	137, // 237: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
+	120, // 238: slipway.v1.Control.Invite:input_type -> slipway.v1.CreateTokenRequest
+	138, // 239: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
+	139, // 240: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
+	140, // 241: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
+	1,   // 242: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
+	2,   // 243: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
+	1,   // 244: slipway.v1.Control.Events:output_type -> slipway.v1.Document
+	1,   // 245: slipway.v1.Control.ExportRack:output_type -> slipway.v1.Document
+	1,   // 246: slipway.v1.Control.ApplyRack:output_type -> slipway.v1.Document
+	2,   // 247: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
+	1,   // 248: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
+	1,   // 249: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
+	0,   // 250: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
+	0,   // 251: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
+	0,   // 252: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
+	2,   // 253: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
+	1,   // 254: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
+	0,   // 255: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
+	1,   // 256: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
+	0,   // 257: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
+	1,   // 258: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
+	0,   // 259: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
+	1,   // 260: slipway.v1.Control.StopApp:output_type -> slipway.v1.Document
+	1,   // 261: slipway.v1.Control.StartApp:output_type -> slipway.v1.Document
+	1,   // 262: slipway.v1.Control.RenameApp:output_type -> slipway.v1.Document
+	1,   // 263: slipway.v1.Control.GetManifest:output_type -> slipway.v1.Document
+	1,   // 264: slipway.v1.Control.ChangeManifest:output_type -> slipway.v1.Document
+	1,   // 265: slipway.v1.Control.ListTemplates:output_type -> slipway.v1.Document
+	1,   // 266: slipway.v1.Control.GetTemplate:output_type -> slipway.v1.Document
+	1,   // 267: slipway.v1.Control.ListCatalogues:output_type -> slipway.v1.Document
+	0,   // 268: slipway.v1.Control.PutCatalogue:output_type -> slipway.v1.Empty
+	2,   // 269: slipway.v1.Control.ListSharedVariables:output_type -> slipway.v1.Documents
+	0,   // 270: slipway.v1.Control.PutSharedVariable:output_type -> slipway.v1.Empty
+	0,   // 271: slipway.v1.Control.RemoveSharedVariable:output_type -> slipway.v1.Empty
+	0,   // 272: slipway.v1.Control.SetRackDomain:output_type -> slipway.v1.Empty
+	1,   // 273: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
+	1,   // 274: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
+	1,   // 275: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
+	1,   // 276: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
+	2,   // 277: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
+	2,   // 278: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
+	1,   // 279: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
+	1,   // 280: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
+	1,   // 281: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
+	1,   // 282: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
+	0,   // 283: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
+	1,   // 284: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
+	1,   // 285: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
+	2,   // 286: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
+	1,   // 287: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
+	0,   // 288: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
+	2,   // 289: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
+	1,   // 290: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
+	1,   // 291: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
+	1,   // 292: slipway.v1.Control.PruneVolume:output_type -> slipway.v1.Document
+	1,   // 293: slipway.v1.Control.BeginRestore:output_type -> slipway.v1.Document
+	1,   // 294: slipway.v1.Control.BeginClone:output_type -> slipway.v1.Document
+	2,   // 295: slipway.v1.Control.ListOperations:output_type -> slipway.v1.Documents
+	1,   // 296: slipway.v1.Control.GetOperation:output_type -> slipway.v1.Document
+	1,   // 297: slipway.v1.Control.CancelOperation:output_type -> slipway.v1.Document
+	2,   // 298: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
+	1,   // 299: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
+	2,   // 300: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
+	2,   // 301: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
+	1,   // 302: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
+	2,   // 303: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
+	0,   // 304: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
+	2,   // 305: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
+	2,   // 306: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
+	1,   // 307: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
+	54,  // 308: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
+	57,  // 309: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
+	1,   // 310: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
+	2,   // 311: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
+	1,   // 312: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
+	66,  // 313: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
+	1,   // 314: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
+	146, // 315: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
+	2,   // 316: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
+	1,   // 317: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
+	1,   // 318: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
+	70,  // 319: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
+	1,   // 320: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
+	1,   // 321: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
+	1,   // 322: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
+	1,   // 323: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
+	2,   // 324: slipway.v1.Control.ListPipelines:output_type -> slipway.v1.Documents
+	0,   // 325: slipway.v1.Control.SetPipeline:output_type -> slipway.v1.Empty
+	0,   // 326: slipway.v1.Control.FreezeApp:output_type -> slipway.v1.Empty
+	1,   // 327: slipway.v1.Control.PromoteFrom:output_type -> slipway.v1.Document
+	1,   // 328: slipway.v1.Control.Propose:output_type -> slipway.v1.Document
+	2,   // 329: slipway.v1.Control.ListProposals:output_type -> slipway.v1.Documents
+	1,   // 330: slipway.v1.Control.GetProposal:output_type -> slipway.v1.Document
+	1,   // 331: slipway.v1.Control.ApproveProposal:output_type -> slipway.v1.Document
+	1,   // 332: slipway.v1.Control.RejectProposal:output_type -> slipway.v1.Document
+	2,   // 333: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
+	1,   // 334: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
+	1,   // 335: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
+	2,   // 336: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
+	1,   // 337: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
+	0,   // 338: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
+	2,   // 339: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
+	0,   // 340: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
+	1,   // 341: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
+	2,   // 342: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
+	1,   // 343: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
+	1,   // 344: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
+	0,   // 345: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
+	66,  // 346: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
+	0,   // 347: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
+	1,   // 348: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
+	1,   // 349: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
+	1,   // 350: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
+	1,   // 351: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
+	1,   // 352: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
+	1,   // 353: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
+	1,   // 354: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
+	1,   // 355: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
+	0,   // 356: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
+	0,   // 357: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
+	1,   // 358: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
+	1,   // 359: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
+	1,   // 360: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
+	0,   // 361: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
+	2,   // 362: slipway.v1.Control.ListGitHosts:output_type -> slipway.v1.Documents
+	2,   // 363: slipway.v1.Control.ListRepositories:output_type -> slipway.v1.Documents
+	1,   // 364: slipway.v1.Control.PutGitHost:output_type -> slipway.v1.Document
+	0,   // 365: slipway.v1.Control.RemoveGitHost:output_type -> slipway.v1.Empty
+	2,   // 366: slipway.v1.Control.ListGit:output_type -> slipway.v1.Documents
+	1,   // 367: slipway.v1.Control.ConnectGit:output_type -> slipway.v1.Document
+	0,   // 368: slipway.v1.Control.DisconnectGit:output_type -> slipway.v1.Empty
+	1,   // 369: slipway.v1.Control.DeployGit:output_type -> slipway.v1.Document
+	0,   // 370: slipway.v1.Control.SetPreviews:output_type -> slipway.v1.Empty
+	0,   // 371: slipway.v1.Control.ApprovePreview:output_type -> slipway.v1.Empty
+	0,   // 372: slipway.v1.Control.PauseGit:output_type -> slipway.v1.Empty
+	18,  // 373: slipway.v1.Control.VisitPreview:output_type -> slipway.v1.VisitPreviewReply
+	2,   // 374: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
+	1,   // 375: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
+	2,   // 376: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
+	1,   // 377: slipway.v1.Control.RunJob:output_type -> slipway.v1.Document
+	2,   // 378: slipway.v1.Control.ListJobs:output_type -> slipway.v1.Documents
+	1,   // 379: slipway.v1.Control.GetJob:output_type -> slipway.v1.Document
+	1,   // 380: slipway.v1.Control.CancelJob:output_type -> slipway.v1.Document
+	1,   // 381: slipway.v1.Control.RetryJob:output_type -> slipway.v1.Document
+	2,   // 382: slipway.v1.Control.ListQueues:output_type -> slipway.v1.Documents
+	0,   // 383: slipway.v1.Control.PutQueue:output_type -> slipway.v1.Empty
+	0,   // 384: slipway.v1.Control.RemoveQueue:output_type -> slipway.v1.Empty
+	2,   // 385: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
+	1,   // 386: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
+	0,   // 387: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
+	1,   // 388: slipway.v1.Control.Run:output_type -> slipway.v1.Document
+	146, // 389: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
+	1,   // 390: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
+	1,   // 391: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
+	1,   // 392: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
+	1,   // 393: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
+	2,   // 394: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
+	2,   // 395: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
+	2,   // 396: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
+	1,   // 397: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
+	1,   // 398: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
+	1,   // 399: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
+	0,   // 400: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
+	2,   // 401: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
+	1,   // 402: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
+	2,   // 403: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
+	0,   // 404: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
+	1,   // 405: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
+	1,   // 406: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
+	1,   // 407: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
+	1,   // 408: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
+	2,   // 409: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
+	2,   // 410: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
+	93,  // 411: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
+	1,   // 412: slipway.v1.Control.GetKeptRelease:output_type -> slipway.v1.Document
+	57,  // 413: slipway.v1.Control.UploadReleaseFile:output_type -> slipway.v1.UploadSourceReply
+	0,   // 414: slipway.v1.Control.KeepRelease:output_type -> slipway.v1.Empty
+	93,  // 415: slipway.v1.Control.ReadReleaseFile:output_type -> slipway.v1.BackupChunk
+	2,   // 416: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
+	2,   // 417: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
+	2,   // 418: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
+	1,   // 419: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
+	0,   // 420: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
+	2,   // 421: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
+	1,   // 422: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
+	0,   // 423: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
+	0,   // 424: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
+	0,   // 425: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
+	1,   // 426: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
+	1,   // 427: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
+	0,   // 428: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
+	2,   // 429: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
+	1,   // 430: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
+	0,   // 431: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
+	1,   // 432: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
+	0,   // 433: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
+	0,   // 434: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
+	2,   // 435: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
+	1,   // 436: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
+	0,   // 437: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
+	2,   // 438: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
+	1,   // 439: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
+	1,   // 440: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
+	0,   // 441: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
+	0,   // 442: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
+	1,   // 443: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
+	0,   // 444: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
+	2,   // 445: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
+	121, // 446: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
+	0,   // 447: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
+	121, // 448: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
+	1,   // 449: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
+	1,   // 450: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
+	0,   // 451: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
+	1,   // 452: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
+	0,   // 453: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
+	0,   // 454: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
+	0,   // 455: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
+	1,   // 456: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
+	131, // 457: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
+	133, // 458: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
+	1,   // 459: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
+	1,   // 460: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
+	0,   // 461: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
+	133, // 462: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
+	1,   // 463: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
+	141, // 464: slipway.v1.Control.Invite:output_type -> slipway.v1.PassReply
+	141, // 465: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
+	141, // 466: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
+	0,   // 467: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
+	242, // [242:468] is the sub-list for method output_type
+	16,  // [16:242] is the sub-list for method input_type
 	16,  // [16:16] is the sub-list for extension type_name
 	16,  // [16:16] is the sub-list for extension extendee
 	0,   // [0:16] is the sub-list for field type_name
@@ -10618,17 +10781,17 @@ func file_control_proto_init() {
 	if File_control_proto != nil {
 		return
 	}
-	file_control_proto_msgTypes[56].OneofWrappers = []any{}
-	file_control_proto_msgTypes[73].OneofWrappers = []any{}
-	file_control_proto_msgTypes[75].OneofWrappers = []any{
+	file_control_proto_msgTypes[59].OneofWrappers = []any{}
+	file_control_proto_msgTypes[76].OneofWrappers = []any{}
+	file_control_proto_msgTypes[78].OneofWrappers = []any{
 		(*WhatIfRequest_RemoveNode)(nil),
 		(*WhatIfRequest_DrainNode)(nil),
 		(*WhatIfRequest_AddNodes)(nil),
 		(*WhatIfRequest_Scale)(nil),
 		(*WhatIfRequest_Deploy)(nil),
 	}
-	file_control_proto_msgTypes[81].OneofWrappers = []any{}
-	file_control_proto_msgTypes[143].OneofWrappers = []any{
+	file_control_proto_msgTypes[84].OneofWrappers = []any{}
+	file_control_proto_msgTypes[146].OneofWrappers = []any{
 		(*Frame_Open)(nil),
 		(*Frame_Stdin)(nil),
 		(*Frame_StdinClose)(nil),
@@ -10648,7 +10811,7 @@ func file_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_control_proto_rawDesc), len(file_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   156,
+			NumMessages:   159,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

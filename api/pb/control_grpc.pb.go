@@ -196,6 +196,10 @@ const (
 	Control_ListAuthorities_FullMethodName            = "/slipway.v1.Control/ListAuthorities"
 	Control_RotateAuthority_FullMethodName            = "/slipway.v1.Control/RotateAuthority"
 	Control_Backup_FullMethodName                     = "/slipway.v1.Control/Backup"
+	Control_GetKeptRelease_FullMethodName             = "/slipway.v1.Control/GetKeptRelease"
+	Control_UploadReleaseFile_FullMethodName          = "/slipway.v1.Control/UploadReleaseFile"
+	Control_KeepRelease_FullMethodName                = "/slipway.v1.Control/KeepRelease"
+	Control_ReadReleaseFile_FullMethodName            = "/slipway.v1.Control/ReadReleaseFile"
 	Control_ListImages_FullMethodName                 = "/slipway.v1.Control/ListImages"
 	Control_PushImage_FullMethodName                  = "/slipway.v1.Control/PushImage"
 	Control_ListRegistries_FullMethodName             = "/slipway.v1.Control/ListRegistries"
@@ -465,6 +469,11 @@ type ControlClient interface {
 	RotateAuthority(ctx context.Context, in *RotateAuthorityRequest, opts ...grpc.CallOption) (*Documents, error)
 	// Backup sends everything that is needed to restore the rack, encrypted.
 	Backup(ctx context.Context, in *BackupRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[BackupChunk], error)
+	// The release of Slipway that the rack keeps: its packages, and the CLI for each system. Files are uploaded first.
+	GetKeptRelease(ctx context.Context, in *GetRackRequest, opts ...grpc.CallOption) (*Document, error)
+	UploadReleaseFile(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[UploadReleaseFileRequest, UploadSourceReply], error)
+	KeepRelease(ctx context.Context, in *KeepReleaseRequest, opts ...grpc.CallOption) (*Empty, error)
+	ReadReleaseFile(ctx context.Context, in *ReleaseFileRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[BackupChunk], error)
 	// Images of no app, which builds and services of all apps find in the rack before they look elsewhere.
 	ListImages(ctx context.Context, in *ListImagesRequest, opts ...grpc.CallOption) (*Documents, error)
 	// PushImage stores images of an archive: a tar as "docker save" writes it, or one of an OCI layout.
@@ -2318,6 +2327,58 @@ func (c *controlClient) Backup(ctx context.Context, in *BackupRequest, opts ...g
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Control_BackupClient = grpc.ServerStreamingClient[BackupChunk]
 
+func (c *controlClient) GetKeptRelease(ctx context.Context, in *GetRackRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_GetKeptRelease_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) UploadReleaseFile(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[UploadReleaseFileRequest, UploadSourceReply], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Control_ServiceDesc.Streams[9], Control_UploadReleaseFile_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[UploadReleaseFileRequest, UploadSourceReply]{ClientStream: stream}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Control_UploadReleaseFileClient = grpc.ClientStreamingClient[UploadReleaseFileRequest, UploadSourceReply]
+
+func (c *controlClient) KeepRelease(ctx context.Context, in *KeepReleaseRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_KeepRelease_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) ReadReleaseFile(ctx context.Context, in *ReleaseFileRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[BackupChunk], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Control_ServiceDesc.Streams[10], Control_ReadReleaseFile_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[ReleaseFileRequest, BackupChunk]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Control_ReadReleaseFileClient = grpc.ServerStreamingClient[BackupChunk]
+
 func (c *controlClient) ListImages(ctx context.Context, in *ListImagesRequest, opts ...grpc.CallOption) (*Documents, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Documents)
@@ -2330,7 +2391,7 @@ func (c *controlClient) ListImages(ctx context.Context, in *ListImagesRequest, o
 
 func (c *controlClient) PushImage(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[PushImageRequest, Documents], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &Control_ServiceDesc.Streams[9], Control_PushImage_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &Control_ServiceDesc.Streams[11], Control_PushImage_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -3056,6 +3117,11 @@ type ControlServer interface {
 	RotateAuthority(context.Context, *RotateAuthorityRequest) (*Documents, error)
 	// Backup sends everything that is needed to restore the rack, encrypted.
 	Backup(*BackupRequest, grpc.ServerStreamingServer[BackupChunk]) error
+	// The release of Slipway that the rack keeps: its packages, and the CLI for each system. Files are uploaded first.
+	GetKeptRelease(context.Context, *GetRackRequest) (*Document, error)
+	UploadReleaseFile(grpc.ClientStreamingServer[UploadReleaseFileRequest, UploadSourceReply]) error
+	KeepRelease(context.Context, *KeepReleaseRequest) (*Empty, error)
+	ReadReleaseFile(*ReleaseFileRequest, grpc.ServerStreamingServer[BackupChunk]) error
 	// Images of no app, which builds and services of all apps find in the rack before they look elsewhere.
 	ListImages(context.Context, *ListImagesRequest) (*Documents, error)
 	// PushImage stores images of an archive: a tar as "docker save" writes it, or one of an OCI layout.
@@ -3655,6 +3721,18 @@ func (UnimplementedControlServer) RotateAuthority(context.Context, *RotateAuthor
 }
 func (UnimplementedControlServer) Backup(*BackupRequest, grpc.ServerStreamingServer[BackupChunk]) error {
 	return status.Error(codes.Unimplemented, "method Backup not implemented")
+}
+func (UnimplementedControlServer) GetKeptRelease(context.Context, *GetRackRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetKeptRelease not implemented")
+}
+func (UnimplementedControlServer) UploadReleaseFile(grpc.ClientStreamingServer[UploadReleaseFileRequest, UploadSourceReply]) error {
+	return status.Error(codes.Unimplemented, "method UploadReleaseFile not implemented")
+}
+func (UnimplementedControlServer) KeepRelease(context.Context, *KeepReleaseRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method KeepRelease not implemented")
+}
+func (UnimplementedControlServer) ReadReleaseFile(*ReleaseFileRequest, grpc.ServerStreamingServer[BackupChunk]) error {
+	return status.Error(codes.Unimplemented, "method ReadReleaseFile not implemented")
 }
 func (UnimplementedControlServer) ListImages(context.Context, *ListImagesRequest) (*Documents, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListImages not implemented")
@@ -6818,6 +6896,60 @@ func _Control_Backup_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Control_BackupServer = grpc.ServerStreamingServer[BackupChunk]
 
+func _Control_GetKeptRelease_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetRackRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).GetKeptRelease(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_GetKeptRelease_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).GetKeptRelease(ctx, req.(*GetRackRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_UploadReleaseFile_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(ControlServer).UploadReleaseFile(&grpc.GenericServerStream[UploadReleaseFileRequest, UploadSourceReply]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Control_UploadReleaseFileServer = grpc.ClientStreamingServer[UploadReleaseFileRequest, UploadSourceReply]
+
+func _Control_KeepRelease_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(KeepReleaseRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).KeepRelease(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_KeepRelease_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).KeepRelease(ctx, req.(*KeepReleaseRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_ReadReleaseFile_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(ReleaseFileRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(ControlServer).ReadReleaseFile(m, &grpc.GenericServerStream[ReleaseFileRequest, BackupChunk]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Control_ReadReleaseFileServer = grpc.ServerStreamingServer[BackupChunk]
+
 func _Control_ListImages_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ListImagesRequest)
 	if err := dec(in); err != nil {
@@ -8395,6 +8527,14 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _Control_RotateAuthority_Handler,
 		},
 		{
+			MethodName: "GetKeptRelease",
+			Handler:    _Control_GetKeptRelease_Handler,
+		},
+		{
+			MethodName: "KeepRelease",
+			Handler:    _Control_KeepRelease_Handler,
+		},
+		{
 			MethodName: "ListImages",
 			Handler:    _Control_ListImages_Handler,
 		},
@@ -8644,6 +8784,16 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			StreamName:    "Backup",
 			Handler:       _Control_Backup_Handler,
+			ServerStreams: true,
+		},
+		{
+			StreamName:    "UploadReleaseFile",
+			Handler:       _Control_UploadReleaseFile_Handler,
+			ClientStreams: true,
+		},
+		{
+			StreamName:    "ReadReleaseFile",
+			Handler:       _Control_ReadReleaseFile_Handler,
 			ServerStreams: true,
 		},
 		{

@@ -149,6 +149,9 @@ func runAgent(ctx context.Context, p paths, f agentFlags, j joinFlags, log *slog
 	}
 	defer m.conn.Close()
 	err = runNode(ctx, m, p, f, j, cloud, log)
+	if errors.Is(err, errShutDown) {
+		return nil
+	}
 	if err != nil && ctx.Err() == nil {
 		m.report(ctx, f, err)
 	}
@@ -172,9 +175,13 @@ func runNode(
 	if err != nil {
 		return err
 	}
+	profile, err := containerd.LoadAppArmor()
+	if err != nil {
+		log.Warn("containers get no profile of AppArmor", "err", err)
+	}
 	engine, err := containerd.New(ctx, containerd.Config{
 		Socket: socket, Namespace: p.namespace(), Dir: p.run("containers"), Sliplog: logger, Cgroup: p.namespace(),
-		Runtime: oci, Init: daemon.InitProgram(), Hosts: rackHosts(m.dir), Log: log,
+		Runtime: oci, Init: daemon.InitProgram(), Hosts: rackHosts(m.dir), AppArmor: profile, Log: log,
 	})
 	if err != nil {
 		return err
@@ -195,15 +202,21 @@ func runNode(
 		Cluster: m.identity.Name().Cluster, ID: api.NodeID(m.identity.Name().ID), Version: version,
 		Server: m.conn, Servers: m.setServers, Runtime: engine, Ingress: routing, NamesFile: p.namesFile(),
 		Privileged: f.privileged, Devices: f.devices, Ending: cloud.ending,
-		Attributes: f.edge.describe(cloud.attributes),
-		Layers:     engine, Metrics: registry, Log: log, LinkLocal: f.linkLocal, Router: routerAt(f.host, j),
+		UserNamespaces: hasUserNamespaces(ctx, engine, p, log),
+		Attributes:     f.edge.describe(cloud.attributes),
+		Layers:         engine, Metrics: registry, Log: log, LinkLocal: f.linkLocal, Router: routerAt(f.host, j),
 		WireGuard:   network.WireGuard{Addr: tunnel, Process: wireGuardProcess{p}},
 		RouterCalls: proxy.TakeCalls,
+		Attaching: func() {
+			if err := standInDaemon(p).Stop(ctx, time.Second); err != nil {
+				log.Warn("the stand-in of this node does not end", "err", err)
+			}
+		},
 		Record: []history.Job{
 			{Name: "slipway-agent", Gather: history.Own(registry)},
 			{Name: "slipway-router", Gather: history.Text(proxy.Metrics)},
 		},
-		Build: build.Config{Root: p.data("build"), Cgroup: p.namespace() + "-build",
+		Build: build.Config{Root: p.data("build"), Cgroup: p.namespace() + "-build", AppArmor: profile,
 			Registry: build.Registry{Machine: m.dir}},
 	})
 	if err != nil {
@@ -227,10 +240,33 @@ func runNode(
 	group.Go(func() error { return m.identity.KeepFresh(ctx, m.renew, m.logRenewError) })
 	group.Go(func() error { return m.identity.Follow(ctx, m.conn, m.renew, m.logFollowError) })
 	group.Go(func() error { return node.Run(ctx) })
+	group.Go(func() error { return awaitShutdown(ctx, p, node) })
 	group.Go(func() error { cloud.watch(ctx); return nil })
 	group.Go(func() error { return serveMetrics(ctx, metrics, registry, proxy, log) })
 	notifyReady(log)
 	return group.Wait()
+}
+
+// hasUserNamespaces reports whether containers can have user namespaces on this machine, and logs why not.
+func hasUserNamespaces(ctx context.Context, engine *containerd.Engine, p paths, log *slog.Logger) bool {
+	volumes := p.data("node/volumes")
+	if !exists(volumes) {
+		volumes = p.data("node")
+	}
+	// Root of a container passes these on the way to its files, whatever the umask was.
+	err := errors.Join(letPass(runRoot), letPass(p.Run), engine.CheckUsers(ctx, volumes))
+	if err != nil {
+		log.Warn("this node has no user namespaces", "err", err)
+	}
+	return err == nil
+}
+
+func letPass(dir string) error {
+	info, err := os.Stat(dir)
+	if err != nil {
+		return err
+	}
+	return os.Chmod(dir, info.Mode()|0o011)
 }
 
 // registrySilenceMax is how long the machine of a registry may not answer before a pull begins again.

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/containerd/containerd/v2/core/mount"
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
@@ -52,16 +52,18 @@ func down(ctx context.Context, p paths, which string) error {
 	slipwayd := &daemon.Daemon{Name: "slipwayd", PIDFile: p.run("slipwayd.pid")}
 	err := slipwayd.Stop(ctx, 20*time.Second)
 	router := &daemon.Daemon{Name: "router", PIDFile: p.run("router.pid")}
-	err = errors.Join(err, router.Stop(ctx, 5*time.Second), wireGuardProcess{p}.Stop())
+	err = errors.Join(err, router.Stop(ctx, 5*time.Second), wireGuardProcess{p}.Stop(),
+		standInDaemon(p).Stop(ctx, time.Second))
 	err = errors.Join(err, purge(ctx, p, which))
 	err = errors.Join(err, agent.Teardown(ctx, p.data("node"), p.run("net")))
 	own := containerdDaemon(p, "")
 	err = errors.Join(err, own.Stop(ctx, 20*time.Second))
 	// A shim may have been about to exit when its daemon stopped, and still waits for it.
 	err = errors.Join(err, killOrphans(ctx, p))
-	unmountBelow(p.data("containerd"))
-	unmountBelow(p.data("node/scratch"))
-	unmountBelow(p.Run)
+	err = errors.Join(err, unmountBelow(p.data("containerd")), unmountBelow(p.data("node/scratch")))
+	if mounted := unmountBelow(p.Run); mounted != nil { // a mount there may lead to a volume
+		return fmt.Errorf("down: %w", errors.Join(err, mounted))
+	}
 	err = errors.Join(err, os.RemoveAll(p.Run), os.RemoveAll(filepath.Join(runcRoot, p.namespace())))
 	removeCgroups(p.namespace())
 	if err == nil && exists(p.data(choiceFile)) {
@@ -224,33 +226,15 @@ func containsArg(cmdline []byte, arg string) bool {
 }
 
 // unmountBelow unmounts everything below dir, deepest first.
-func unmountBelow(dir string) {
-	out, err := exec.Command("findmnt", "-rn", "-o", "TARGET").Output()
+func unmountBelow(dir string) error {
+	dir, err := filepath.EvalSymlinks(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
 	if err != nil {
-		return
+		return err
 	}
-	var targets []string
-	for _, line := range splitLines(string(out)) {
-		if rel, err := filepath.Rel(dir, line); err == nil && filepath.IsLocal(rel) {
-			targets = append(targets, line)
-		}
-	}
-	for i := len(targets) - 1; i >= 0; i-- {
-		// An error means that it is already unmounted.
-		_ = unix.Unmount(targets[i], unix.MNT_DETACH)
-	}
-}
-
-func splitLines(s string) (out []string) {
-	for len(s) > 0 {
-		i := 0
-		for i < len(s) && s[i] != '\n' {
-			i++
-		}
-		out = append(out, s[:i])
-		s = s[min(len(s), i+1):]
-	}
-	return out
+	return mount.UnmountRecursive(dir, unix.MNT_DETACH)
 }
 
 // removeCgroups removes the cgroups whose names begin with that of the rack, in every hierarchy: those of the

@@ -62,6 +62,7 @@ This needs the package and root. If it is interrupted, run it again. slipway nod
 	cmd.Flags().StringVar(&j.domain, "domain", "", "for a server: the domain of the rack, as slipway rack prints it")
 	cmd.Flags().IntVar(&j.http, "http", 80, "port of the rack's routers for HTTP")
 	cmd.Flags().IntVar(&j.https, "https", 443, "port of the rack's routers for HTTPS")
+	j.clientFlag(cmd)
 	return cmd
 }
 
@@ -138,7 +139,7 @@ func (j *joining) join(ctx context.Context) error {
 	addresses := "--node-addr " + j.address + " --router-host 0.0.0.0"
 	flags := fmt.Sprint("--http ", j.http, " --https ", j.https)
 	if j.role == machine.RoleServer {
-		addresses, flags = "--advertise "+j.address, "--domain "+j.domain+" "+flags
+		addresses, flags = j.serverAddresses(), "--domain "+j.domain+" "+flags
 	}
 	servers := strings.Join(j.servers, ",")
 	limited, cancel := context.WithTimeout(ctx, joinMax)

@@ -62,11 +62,25 @@ func joinRack(
 	if err != nil {
 		return nil, err
 	}
-	if m.rack, err = machine.LoadRack(m.dir); err != nil {
+	return m, m.connect(j.servers)
+}
+
+// openMember returns a machine that has joined, beside its agent.
+func openMember(p paths, log *slog.Logger) (m *member, err error) {
+	m = &member{dir: p.data("machine"), log: log}
+	if m.identity, err = machine.Open(m.dir); err != nil {
 		return nil, err
 	}
+	return m, m.connect(nil)
+}
+
+// connect prepares the connection to the servers that the machine knows, and to some more.
+func (m *member) connect(more []string) (err error) {
+	if m.rack, err = machine.LoadRack(m.dir); err != nil {
+		return err
+	}
 	addrs := m.rack.Grpc()
-	for _, a := range j.servers {
+	for _, a := range more {
 		if !slices.Contains(addrs, a) {
 			addrs = append(addrs, a)
 		}
@@ -76,7 +90,7 @@ func joinRack(
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(64<<20)),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),
 		grpc.WithContextDialer(dialServer))
-	return m, err
+	return err
 }
 
 // dialServer opens a connection that ends when the server's machine has not answered for 5 seconds. Agents have little

@@ -49,6 +49,7 @@ func (p paths) run(name string) string  { return filepath.Join(p.Run, name) }
 
 func (p paths) containerdSocket() string { return p.run("containerd.sock") }
 func (p paths) routerSocket() string     { return p.run("router.sock") }
+func (p paths) shutdownSocket() string   { return p.run("shutdown.sock") }
 func (p paths) namesFile() string        { return p.run("names.json") }
 func (p paths) readyFile() string        { return p.data("ready") }
 

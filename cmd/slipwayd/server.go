@@ -30,7 +30,7 @@ const serverGCPercent = 200
 // serverFlags are the flags of a server.
 type serverFlags struct {
 	dir, rack, domain, network           string
-	advertise                            string
+	advertise, clientHost                string
 	grpcAddr, httpAddr, raftAddr, gossip string
 	httpPort, httpsPort                  int
 	bootstrap, debug                     bool
@@ -84,6 +84,8 @@ func (f *serverFlags) registerCluster(cmd *cobra.Command) {
 		"file with the token to join with: join-server.token of the first server, or slipway rack join-token server")
 	cmd.Flags().StringVar(&f.advertise, "advertise", "",
 		"IP address where other machines reach this one: sets --addr, --registry-addr, --raft-addr and --gossip-addr with their ports")
+	cmd.Flags().StringVar(&f.clientHost, "client-address", "",
+		"a second IP address of this machine for the API and the console, if --advertise is in a private network")
 	cmd.Flags().StringVar(&f.gossip, "gossip-addr", "",
 		"address, TCP and UDP, where servers find each other; without one, the server stays alone")
 	cmd.Flags().StringVar(&f.network, "network", "10.192.0.0/10",
@@ -156,6 +158,9 @@ func (f *serverFlags) applyAdvertise(cmd *cobra.Command) error {
 	if f.advertise != "" && net.ParseIP(f.advertise) == nil {
 		return api.Errorf(api.CodeInvalid, "--advertise %q is not an IP address", f.advertise)
 	}
+	if f.clientHost != "" && net.ParseIP(f.clientHost) == nil {
+		return api.Errorf(api.CodeInvalid, "--client-address %q is not an IP address", f.clientHost)
+	}
 	if f.advertise == "" && f.gossip == "" && !cmd.Flags().Changed("network") {
 		f.network = "" // a rack on one machine
 	}
@@ -213,7 +218,7 @@ func (f *serverFlags) config(log *slog.Logger) server.Config {
 		Dir: f.dir, Bootstrap: f.bootstrap, Join: f.join, Rack: f.rack, Domain: f.domain,
 		HTTPPort: f.httpPort, HTTPSPort: f.httpsPort,
 		Network: f.network, GRPCAddr: f.grpcAddr, HTTPAddr: f.httpAddr, RaftAddr: f.raftAddr,
-		GossipAddr: f.gossip, Version: version,
+		GossipAddr: f.gossip, ClientHost: f.clientHost, Version: version,
 		CertificateLife: f.certificates, AllowPrivileged: f.privileged, Resolver: f.resolver,
 		PoolPrograms: f.poolPrograms, StorePrograms: f.storePrograms, Manual: docs.Manual,
 		KMSKey: f.kmsKey, Log: log, Died: exitNow, ReadUpload: upload.Read,

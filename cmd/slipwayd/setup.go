@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -29,6 +30,7 @@ const setupNodeMax = 3 * time.Minute
 // setup creates a rack on one machine from the installed package.
 type setup struct {
 	domain, address string
+	clients         string // a second address of a server; "" for none
 	network         string // of the processes; "" for the default
 	etc, data       string // directories of the package
 	out             io.Writer
@@ -63,7 +65,21 @@ This needs the package (make deb) and root. If it is interrupted, run it again: 
 		"IP address where other machines reach this one (default: the address of the default route)")
 	cmd.Flags().StringVar(&s.network, "network", "",
 		"network for the processes, with a /24 for each node; nothing else may use it (default: 10.192.0.0/10)")
+	s.clientFlag(cmd)
 	return cmd
+}
+
+func (s *setup) clientFlag(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&s.clients, "client-address", "",
+		"a second IP address at which the server answers the CLI and the console, if --address is in a private network")
+}
+
+// serverAddresses returns the flags with the addresses of the server.
+func (s *setup) serverAddresses() string {
+	if s.clients != "" {
+		return "--advertise " + s.address + " --client-address " + s.clients
+	}
+	return "--advertise " + s.address
 }
 
 func runProgram(ctx context.Context, stdin, program string, args ...string) (string, error) {
@@ -85,6 +101,9 @@ func (s *setup) complete() error {
 	s.domain = domain
 	if _, err := netip.ParsePrefix(s.network); s.network != "" && err != nil {
 		return api.Errorf(api.CodeInvalid, "--network %q is not a network, such as 172.20.0.0/14", s.network)
+	}
+	if _, err := netip.ParseAddr(s.clients); s.clients != "" && err != nil {
+		return api.Errorf(api.CodeInvalid, "--client-address %q is not an IP address", s.clients)
 	}
 	return s.checkMachine()
 }
@@ -121,7 +140,7 @@ It answers at https://<service>.<app>.%[1]s.
 
 To use the rack from your own computer, copy these two files there, then log in. The second one is secret:
   slipway login %[2]s --ca %[3]s < %[4]s
-`, s.domain, s.address+":7420", filepath.Join(main, server.TrustFile), filepath.Join(main, server.AdminTokenFile))
+`, s.domain, cmp.Or(s.clients, s.address)+":7420", filepath.Join(main, server.TrustFile), filepath.Join(main, server.AdminTokenFile))
 	return nil
 }
 
@@ -133,7 +152,7 @@ func (s *setup) startAll(ctx context.Context) (access client.Context, err error)
 	if s.network != "" {
 		flags += " --network " + s.network
 	}
-	err = s.start(ctx, "server", filepath.Join(main, "machine"), "--bootstrap", "--advertise "+s.address, flags)
+	err = s.start(ctx, "server", filepath.Join(main, "machine"), "--bootstrap", s.serverAddresses(), flags)
 	if err != nil {
 		return access, err
 	}

@@ -73,6 +73,8 @@ func (s *state) boot(i int) error {
 	return s.applyFaults()
 }
 
+const wholeProc = "/run/.proc"
+
 // mount has the arguments of mount(2).
 type mount struct {
 	source, target, kind string
@@ -89,6 +91,8 @@ func (s *state) furnish(i int) error {
 		{source: s.path(h.Name + ".boot_id"), target: "/proc/sys/kernel/random/boot_id", flags: unix.MS_BIND},
 		{source: s.path("hosts"), target: "/etc/hosts", flags: unix.MS_BIND},
 		{source: "tmpfs", target: "/run", kind: "tmpfs", flags: unix.MS_NOSUID | unix.MS_NODEV, options: "mode=755"},
+		// A user namespace can mount /proc only if there is one of which nothing is hidden.
+		{source: "proc", target: wholeProc, kind: "proc", flags: quiet},
 		{source: "sysfs", target: "/sys", kind: "sysfs", flags: quiet}, // shows the links of the host's network
 	}
 	all, err := hierarchies()
@@ -131,7 +135,7 @@ func (s *state) furnish(i int) error {
 }
 
 func (m mount) do() error {
-	if strings.HasPrefix(m.target, cgroupRoot+"/") {
+	if m.target == wholeProc || strings.HasPrefix(m.target, cgroupRoot+"/") {
 		if err := os.MkdirAll(m.target, 0o755); err != nil {
 			return err
 		}

@@ -228,6 +228,10 @@ func (c *change) applyToRack(cmd Command) *api.Error {
 		return c.setEncryption(cmd)
 	case ReportWireGuard:
 		return c.reportWireGuard(cmd)
+	case ShutDownNode:
+		return c.shutDownNode(cmd)
+	case KeepRelease:
+		return c.keepRelease(cmd)
 	case ReportPaths:
 		return c.reportPaths(cmd)
 	case RefuseTwin:

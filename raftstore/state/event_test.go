@@ -39,7 +39,7 @@ var byMachines = []Command{
 	PutRehearsal{}, RenewPerson{}, SweepLogins{},
 	MoveFloating{}, NoteRecords{}, ReportEdge{}, // see package server/steps/edge
 	ReportWireGuard{},
-	ReportPaths{},
+	ReportPaths{}, ShutDownNode{},
 	BeginAppBackup{}, DropAppBackup{}, BeginAppRestore{}, // see app_backup_test.go
 	BeginVolumeBackup{}, EndVolumeBackup{}, DropVolumeBackup{}, BeginFileRestore{}, StartFileRestore{}, PauseFileRestore{},
 	EndFileRestore{}, BeginMove{}, StartMove{}, PauseMove{}, EndMove{}, // see package server/data/volumes
@@ -174,6 +174,8 @@ func byUsers() []Command {
 		SetTargets{Pool: "front"},
 		RemoveAccount{},
 		PutCatalogue{Catalogue: api.Catalogue{Name: "coolify"}},
+		KeepRelease{Release: api.KeptRelease{Version: "v1", Files: []api.ReleaseFile{
+			{Name: "slipway-linux-amd64", Digest: fmt.Sprintf("sha256:%064d", 0)}}}},
 		PauseApp{App: "shop"},
 		ResumeApp{App: "shop"},
 		DeleteApp{App: "shop"},

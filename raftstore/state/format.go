@@ -55,6 +55,9 @@ const (
 	FormatDocker       = 13 // steady addresses, services that end, files outside of volumes, updates and catalogues
 	FormatSickness     = 13 // sick primaries are replaced; strict databases, poolers, and archives of MySQL
 	FormatCompany      = 13 // several roles in a token, channels of teams, settings of the rack, tags and pauses of git
+	formatUsers        = 13 // processes can have user namespaces
+	FormatShutdown     = 13 // a machine that shuts down drains until it is back
+	FormatKeptRelease  = 13 // the rack keeps the files of its release
 	FormatOperations   = 13 // one table says what runs beside what, the rack owns clones, and failures have reasons
 )
 
@@ -108,6 +111,7 @@ func Later() map[uint32][]Command {
 			HoldChanges{}, BeginRename{}, RenameApp{}, EndRename{}, PutShared{}, NoteShared{}, RemoveShared{},
 			SetDomain{}, ForgetDomain{}, PutBucketKeys{}, PutCatalogue{}, MoveTrial{},
 			NoteSickness{}, SetStrict{}, PutSettings{}, ApplySettings{}, PauseGit{}, ReportPaths{},
+			ShutDownNode{}, KeepRelease{},
 		},
 	}
 	maps.Copy(later, upcoming())
@@ -146,6 +150,9 @@ func (c *change) raiseFormat(cmd RaiseFormat) *api.Error {
 	}
 	if before < FormatApart && cmd.To >= FormatApart {
 		c.bindTokens()
+	}
+	if before < formatUsers && cmd.To >= formatUsers {
+		c.defaultUserNamespaces()
 	}
 	return nil
 }

@@ -89,6 +89,9 @@ func (c *change) registerNode(cmd RegisterNode) *api.Error {
 	if err := c.checkEncrypts(&n); err != nil {
 		return err
 	}
+	if err := c.checkNodeUsers(&n); err != nil {
+		return err
+	}
 	subnet, full := c.subnet(n.ID)
 	if full != nil {
 		return full
@@ -108,6 +111,7 @@ func (c *change) registerNode(cmd RegisterNode) *api.Error {
 	for _, e := range nodeArrival(old, &n) {
 		c.event(e[0], "", string(n.ID), e[1])
 	}
+	c.endShutdown(old, n)
 	if nodeEnds(old, &n) {
 		return c.updateNode(UpdateNode{Node: n.ID, Draining: new(true)})
 	}
@@ -181,7 +185,7 @@ func (c *change) setNodeStatus(cmd SetNodeStatus) *api.Error {
 
 // registeredNode returns the record of a node that registers. old is its previous record; nil for none.
 func registeredNode(n api.Node, old *api.Node, subnet string, at time.Time) api.Node {
-	n.Status, n.Since, n.Subnet = api.NodeReady, at, subnet
+	n.Status, n.Since, n.Subnet, n.Rebooting = api.NodeReady, at, subnet, old != nil && old.Rebooting
 	if old != nil {
 		n.Pool, n.Labels = old.Pool, old.Labels
 		n.Cordoned, n.Draining = old.Cordoned, old.Draining

@@ -103,6 +103,13 @@ func (c *change) updateNode(cmd UpdateNode) *api.Error {
 	if err := cmd.Apply(&n); err != nil {
 		return err
 	}
+	n.Rebooting = n.Rebooting && cmd.Draining == nil // what an operator has asked for stays
+	c.editNode(n)
+	return nil
+}
+
+// editNode stores what operators own of a node, with all that follows from it.
+func (c *change) editNode(n api.Node) {
 	old, _ := c.Node(n.ID)
 	c.saveNode(c.marked(n))
 	if old.Draining != n.Draining {
@@ -117,5 +124,4 @@ func (c *change) updateNode(cmd UpdateNode) *api.Error {
 	for _, change := range nodeEdits(old, &n) {
 		c.event(change[0], "", string(n.ID), change[1])
 	}
-	return nil
 }

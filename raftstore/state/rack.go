@@ -34,6 +34,10 @@ type Rack struct {
 	Catalogues *[]api.Catalogue `json:",omitempty" since:"13"`
 	// Settings is nil until PutSettings.
 	Settings *api.RackSettings `json:",omitempty" since:"13"`
+	// Release has the files that the rack was installed or upgraded from; nil if it keeps none.
+	Release *api.KeptRelease `json:",omitempty" since:"13"`
+	// UserNamespaces holds while Settings has none. It is "" in racks that are older than user namespaces.
+	UserNamespaces api.UserNamespaces `json:",omitzero" since:"13"`
 }
 
 // ConfigureRack stores the rack's own settings.
@@ -55,6 +59,7 @@ func (c *change) configureRack(cmd ConfigureRack) *api.Error {
 	cmd.Rack.Closed, cmd.Rack.Catalogues = c.rack.Closed, c.rack.Catalogues
 	cmd.Rack.Encryption, cmd.Rack.Settings = c.rack.Encryption, c.rack.Settings
 	cmd.Rack.Former, cmd.Rack.DomainSet = c.rack.Former, c.rack.DomainSet
+	cmd.Rack.UserNamespaces, cmd.Rack.Release = c.rack.UserNamespaces, c.rack.Release
 	if c.rack.DomainSet {
 		cmd.Rack.Domain = c.rack.Domain
 	} else if c.format >= FormatHeld && cmd.Rack.Domain != c.rack.Domain {

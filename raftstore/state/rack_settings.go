@@ -85,6 +85,11 @@ func (c *change) putSettings(s api.RackSettings) *api.Error {
 	}
 	rack := c.rack
 	rack.Settings = &s
+	trial := c.View
+	trial.rack = rack
+	if err := trial.checkAllUsers(); err != nil {
+		return err
+	}
 	c.saveRack(rack)
 	c.changeTable()
 	text, _ := json.Marshal(s) // it has only numbers and texts

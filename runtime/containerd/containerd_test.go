@@ -12,4 +12,5 @@ func TestSuite(t *testing.T) {
 	h := newMachine(t).harness()
 	t.Run("Run", func(t *testing.T) { runtimetest.Run(t, h) })
 	t.Run("Confine", func(t *testing.T) { runtimetest.Confine(t, h) })
+	t.Run("Share", func(t *testing.T) { runtimetest.Share(t, h) })
 }

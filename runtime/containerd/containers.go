@@ -144,7 +144,7 @@ func (e *Engine) remove(ctx context.Context, id api.ProcessID) error {
 	delete(e.ooms, id)
 	delete(e.taskless, id)
 	e.mu.Unlock()
-	if err := errors.Join(e.unmountFiles(id), os.RemoveAll(e.dirOf(id))); err != nil {
+	if err := errors.Join(e.unstage(id), e.unmountFiles(id), os.RemoveAll(e.dirOf(id))); err != nil {
 		return fmt.Errorf("remove files of container %s: %w", id, err)
 	}
 	return nil

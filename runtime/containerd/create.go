@@ -17,8 +17,10 @@ import (
 	"github.com/containerd/containerd/v2/core/leases"
 	"github.com/containerd/containerd/v2/core/mount"
 	"github.com/containerd/containerd/v2/pkg/cio"
+	"github.com/containerd/containerd/v2/pkg/oci"
 	"github.com/containerd/errdefs"
 	"github.com/containerd/errdefs/pkg/errgrpc"
+	specs "github.com/opencontainers/runtime-spec/specs-go"
 
 	"slipway/api"
 	"slipway/runtime"
@@ -82,16 +84,32 @@ func (e *Engine) create(ctx context.Context, s runtime.Spec, program string) (er
 	if unconnected != nil {
 		return unconnected
 	}
-	if err := e.newContainer(ctx, &s, image, program); err != nil {
+	user, err := e.newContainer(ctx, &s, image, program)
+	if err != nil {
 		return err
 	}
 	if err := errors.Join(e.writeFiles(&s), e.fill(ctx, &s)); err != nil {
 		return err
 	}
-	if err := e.newTask(ctx, &s, root); err != nil {
+	return e.createTask(ctx, &s, root, user)
+}
+
+// createTask gives a container its mounts and its task, and takes the mounts from the node.
+func (e *Engine) createTask(ctx context.Context, s *runtime.Spec, root []mount.Mount, user specs.User) (err error) {
+	if s.Users != 0 {
+		defer func() { err = errors.Join(err, e.unstage(s.ID)) }()
+		if root, err = e.stage(s, root); err != nil {
+			return fmt.Errorf("container %s: %w", s.ID, err)
+		}
+	}
+	pid, err := e.newTask(ctx, s, root)
+	if err != nil {
 		return startError(s.ID, err)
 	}
-	return e.unmountFiles(s.ID)
+	if s.Users != 0 {
+		err = giveOutput(pid, user, s.Users)
+	}
+	return errors.Join(err, e.unmountFiles(s.ID))
 }
 
 // todaysLease names the lease that keeps new snapshots from the daemon's garbage collector until their containers
@@ -117,25 +135,31 @@ func (e *Engine) newSnapshot(ctx context.Context, id api.ProcessID, layers strin
 	return prepare()
 }
 
-// newContainer stores the container of a snapshot.
-func (e *Engine) newContainer(ctx context.Context, s *runtime.Spec, image description, program string) error {
+// newContainer stores the container of a snapshot, and returns the user of its process.
+func (e *Engine) newContainer(
+	ctx context.Context, s *runtime.Spec, image description, program string,
+) (user specs.User, err error) {
 	opts, err := e.options(s, image)
 	if err != nil {
-		return err
+		return user, err
 	}
+	opts = append(opts, func(_ context.Context, _ oci.Client, _ *containers.Container, o *oci.Spec) error {
+		user = o.Process.User
+		return nil
+	})
 	ct := containers.Container{ID: string(s.ID), Image: s.Image, Snapshotter: snapshotter, SnapshotKey: string(s.ID),
 		Labels: map[string]string{}}
 	maps.Copy(ct.Labels, s.Labels)
 	ct.Labels[labelImage], ct.Labels[labelLog] = s.Image, s.Log.Dir
-	for _, set := range []client.NewContainerOpts{withRuntime(program), client.WithNewSpec(opts...)} {
+	for _, set := range []client.NewContainerOpts{withRuntime(program, s.Users), client.WithNewSpec(opts...)} {
 		if err := set(ctx, e.client, &ct); err != nil {
-			return fmt.Errorf("container %s: %w", s.ID, classify(err))
+			return user, fmt.Errorf("container %s: %w", s.ID, classify(err))
 		}
 	}
 	if _, err := e.client.ContainerService().Create(ctx, ct); err != nil {
-		return fmt.Errorf("container %s: %w", s.ID, classify(err))
+		return user, fmt.Errorf("container %s: %w", s.ID, classify(err))
 	}
-	return nil
+	return user, nil
 }
 
 // earlierTask matches what containerd says if it still has the directory of an earlier task.
@@ -143,37 +167,37 @@ var earlierTask = regexp.MustCompile(`io\.containerd\.runtime\.v2\.task/.*: file
 
 // newTask creates the task of a container. If an agent is killed while it does so, containerd cleans up what it has
 // begun, and refuses a new task until then. The next agent may be faster, so it waits.
-func (e *Engine) newTask(ctx context.Context, s *runtime.Spec, root []mount.Mount) error {
+func (e *Engine) newTask(ctx context.Context, s *runtime.Spec, root []mount.Mount) (pid uint32, err error) {
 	for end := time.Now().Add(undoTime); ; {
-		err := e.requestTask(ctx, s, root)
+		pid, err := e.requestTask(ctx, s, root)
 		switch {
 		case err == nil || !earlierTask.MatchString(err.Error()):
-			return err
+			return pid, err
 		case time.Now().After(end):
-			return fmt.Errorf("%w: an earlier task of this container stays: %w", errdefs.ErrUnavailable, err)
+			return 0, fmt.Errorf("%w: an earlier task of this container stays: %w", errdefs.ErrUnavailable, err)
 		}
 		select {
 		case <-ctx.Done():
-			return context.Cause(ctx)
+			return 0, context.Cause(ctx)
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }
 
 // requestTask asks the daemon for the task. Unlike client.Container.NewTask, it need not read the container again.
-func (e *Engine) requestTask(ctx context.Context, s *runtime.Spec, root []mount.Mount) error {
+func (e *Engine) requestTask(ctx context.Context, s *runtime.Spec, root []mount.Mount) (pid uint32, err error) {
 	streams, err := e.output(s)(string(s.ID))
 	if err != nil {
-		return err
+		return 0, err
 	}
 	c := streams.Config()
-	_, err = e.client.TaskService().Create(ctx, &tasks.CreateTaskRequest{ContainerID: string(s.ID),
+	made, err := e.client.TaskService().Create(ctx, &tasks.CreateTaskRequest{ContainerID: string(s.ID),
 		Rootfs: mount.ToProto(root), Terminal: c.Terminal, Stdin: c.Stdin, Stdout: c.Stdout, Stderr: c.Stderr})
 	if err != nil {
 		streams.Cancel()
 		streams.Close()
 	}
-	return errgrpc.ToNative(err)
+	return made.GetPid(), errgrpc.ToNative(err)
 }
 
 // output connects the task's streams to the log writer, or to pipes that Attach opens.

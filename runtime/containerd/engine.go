@@ -35,6 +35,8 @@ type Config struct {
 	Init string
 	// Cgroup is the parent cgroup of all containers, for example "slipway-dev".
 	Cgroup string
+	// AppArmor is the profile for containers, from LoadAppArmor; "" for none.
+	AppArmor string
 	// CDI are the directories with specifications of devices. nil means /etc/cdi and /var/run/cdi.
 	CDI []string
 	// Hosts returns how to connect to the registry for a host name, including api.RackHost.

@@ -38,7 +38,7 @@ func (e *Engine) withFiles(s *runtime.Spec) oci.SpecOpts {
 		var list []specs.Mount
 		for i, f := range s.Files {
 			source := filepath.Join(dir, strconv.Itoa(i))
-			if err := writeFile(source, f, &o.Process.User); err != nil {
+			if err := errors.Join(writeFile(source, f, &o.Process.User), shiftOwner(source, s.Users)); err != nil {
 				return fmt.Errorf("file %s of container %s: %w", f.Path, s.ID, err)
 			}
 			options := []string{"rbind", "rprivate", "nosuid", "nodev"}
@@ -72,14 +72,18 @@ func writeFile(path string, f runtime.File, user *specs.User) error {
 }
 
 // withOwners gives the mounts that ask for it to the user of the process.
-func withOwners(mounts []runtime.Mount) oci.SpecOpts {
+func withOwners(s *runtime.Spec) oci.SpecOpts {
 	return func(_ context.Context, _ oci.Client, _ *containers.Container, o *oci.Spec) error {
-		for _, m := range mounts {
+		for _, m := range s.Mounts {
 			if !m.Own {
 				continue
 			}
+			ids := s.Users
+			if mapsMount(s, m) {
+				ids = 0
+			}
 			if err := filepath.WalkDir(m.Source, func(path string, _ fs.DirEntry, err error) error {
-				return errors.Join(err, os.Lchown(path, int(o.Process.User.UID), int(o.Process.User.GID)))
+				return errors.Join(err, os.Lchown(path, ids.Outside(o.Process.User.UID), ids.Outside(o.Process.User.GID)))
 			}); err != nil {
 				return fmt.Errorf("owner of %s: %w", m.Target, err)
 			}

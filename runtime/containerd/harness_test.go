@@ -63,6 +63,9 @@ func newMachine(t *testing.T) *machine {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if err := os.Chmod(dir, 0o711); err != nil { // for root of a user namespace
+		t.Fatal(err)
+	}
 	m := &machine{
 		test: t, dir: dir, cgroup: filepath.Base(dir), pushed: map[string]string{}, configs: map[string]string{}, gets: map[string]int{},
 	}

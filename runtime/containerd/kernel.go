@@ -56,7 +56,7 @@ func fileLimit(p *specs.Process) (specs.POSIXRlimit, bool) {
 func (e *Engine) withLimiter(_ context.Context, _ oci.Client, _ *containers.Container, s *oci.Spec) error {
 	if _, differ := fileLimit(s.Process); differ {
 		s.Mounts = append(s.Mounts, specs.Mount{Type: "bind", Source: e.cfg.Sliplog, Destination: limiterPath,
-			Options: []string{"rbind", "rprivate", "ro"}})
+			Options: []string{"rbind", "rprivate", "ro", "nosuid", "nodev"}})
 	}
 	return nil
 }

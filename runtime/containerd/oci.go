@@ -14,6 +14,7 @@ import (
 	"github.com/containerd/containerd/v2/defaults"
 
 	"slipway/api"
+	"slipway/internal/userns"
 	"slipway/runtime"
 )
 
@@ -69,11 +70,14 @@ func findCrun(ctx context.Context, name, cgroups string) (string, error) {
 	return filepath.Abs(path)
 }
 
-func withRuntime(program string) client.NewContainerOpts {
-	if program == "" {
+// withRuntime chooses the OCI runtime. In a user namespace, the pipes must belong to its root. It gets no keyring of
+// its own, which seccomp would not let it use, because a user has only 200 keys.
+func withRuntime(program string, ids userns.Range) client.NewContainerOpts {
+	if program == "" && ids == 0 {
 		return client.WithRuntime(defaults.DefaultRuntime, nil)
 	}
-	return client.WithRuntime(defaults.DefaultRuntime, &options.Options{BinaryName: program})
+	return client.WithRuntime(defaults.DefaultRuntime,
+		&options.Options{BinaryName: program, IoUid: uint32(ids), IoGid: uint32(ids), NoNewKeyring: ids != 0})
 }
 
 // scoreExec gives the processes of an exec the OOM score of the container. crun leaves them that of the shim, which

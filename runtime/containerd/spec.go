@@ -3,6 +3,7 @@ package containerd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -63,7 +64,7 @@ func (e *Engine) options(s *runtime.Spec, image description) ([]oci.SpecOpts, er
 	if s.NonRoot {
 		opts = append(opts, refuseRoot)
 	}
-	opts = append(opts, withOwners(s.Mounts))
+	opts = append(opts, e.withUsers(s), withOwners(s))
 	if len(s.Files) > 0 {
 		opts = append(opts, e.withFiles(s)) // after the user, who owns the files
 	}
@@ -74,7 +75,7 @@ func (e *Engine) options(s *runtime.Spec, image description) ([]oci.SpecOpts, er
 	if s.Privileged {
 		return append(opts, oci.WithPrivileged, oci.WithAllDevicesAllowed), nil
 	}
-	return append(opts, seccomp.WithDefaultProfile(), nativeCalls, startsPing), nil
+	return append(opts, seccomp.WithDefaultProfile(), nativeCalls, startsPing, e.withAppArmor(s)), nil
 }
 
 // native are the seccomp architectures of the supported machines, by GOARCH.
@@ -212,6 +213,9 @@ func ownCgroups(unified bool) oci.SpecOpts {
 	return oci.WithLinuxNamespace(specs.LinuxNamespace{Type: specs.CgroupNamespace})
 }
 
+// pingGroups is the sysctl with the groups that may ping.
+const pingGroups, allGroups = "net.ipv4.ping_group_range", "0 2147483647"
+
 // network joins the existing namespace. In it, any user can listen on any port and ping.
 func network(n *runtime.Network) oci.SpecOpts {
 	if n.Host {
@@ -219,7 +223,7 @@ func network(n *runtime.Network) oci.SpecOpts {
 	}
 	return func(ctx context.Context, c oci.Client, ct *containers.Container, s *oci.Spec) error {
 		s.Linux.Sysctl = map[string]string{
-			"net.ipv4.ip_unprivileged_port_start": "0", "net.ipv4.ping_group_range": "0 2147483647",
+			"net.ipv4.ip_unprivileged_port_start": "0", pingGroups: allGroups,
 		}
 		return oci.WithLinuxNamespace(specs.LinuxNamespace{Type: specs.NetworkNamespace, Path: n.NetNS})(ctx, c, ct, s)
 	}
@@ -236,7 +240,7 @@ func (e *Engine) mounts(s *runtime.Spec) oci.SpecOpts {
 			specs.Mount{Type: "bind", Source: source, Destination: target,
 				Options: append([]string{"rbind", "rprivate"}, options...)})
 	}
-	for _, m := range s.Mounts {
+	for i, m := range s.Mounts {
 		switch {
 		case m.Source == "":
 			size := m.Size
@@ -249,9 +253,9 @@ func (e *Engine) mounts(s *runtime.Spec) oci.SpecOpts {
 			}
 			list = append(list, specs.Mount{Type: "tmpfs", Source: "tmpfs", Destination: m.Target, Options: options})
 		case m.ReadOnly:
-			bind(m.Source, m.Target, "ro", "nosuid", "nodev")
+			bind(e.sourceOf(s, i), m.Target, "ro", "nosuid", "nodev")
 		default:
-			bind(m.Source, m.Target, "rw", "nosuid", "nodev")
+			bind(e.sourceOf(s, i), m.Target, "rw", "nosuid", "nodev")
 		}
 	}
 	dir := e.dirOf(s.ID)
@@ -261,7 +265,7 @@ func (e *Engine) mounts(s *runtime.Spec) oci.SpecOpts {
 		bind(filepath.Join(dir, "resolv.conf"), "/etc/resolv.conf", "rw")
 	}
 	if s.Init && e.cfg.Init != "" {
-		bind(e.cfg.Init, initPath, "ro")
+		bind(e.cfg.Init, initPath, "ro", "nosuid", "nodev")
 	}
 	slices.SortStableFunc(list, func(a, b specs.Mount) int {
 		return strings.Count(a.Destination, "/") - strings.Count(b.Destination, "/")
@@ -286,7 +290,8 @@ func (e *Engine) writeFiles(s *runtime.Spec) error {
 	}
 	for name, text := range map[string][]byte{"hosts": hosts, "hostname": []byte(hostnameOf(s) + "\n"),
 		"resolv.conf": s.Network.ResolvConf} {
-		if err := os.WriteFile(filepath.Join(dir, name), text, 0o644); err != nil {
+		file := filepath.Join(dir, name)
+		if err := errors.Join(os.WriteFile(file, text, 0o644), shiftOwner(file, s.Users)); err != nil {
 			return fmt.Errorf("files of container %s: %w", s.ID, err)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/userns"
 	"slipway/runtime"
 	"slipway/runtime/logfmt"
 )
@@ -31,6 +32,8 @@ type Harness struct {
 	Device string
 	// CDI is the directory in which the engine looks for specifications of devices.
 	CDI string
+	// Users is the range of IDs of all containers; 0 for no user namespace.
+	Users userns.Range
 	// Reopen returns a new client of the same engine, as after a restart of the agent.
 	Reopen func(*testing.T) runtime.Runtime
 	// WithDaemonDown stops the engine's daemon while f runs. Containers keep running.
@@ -100,7 +103,7 @@ func (l *testCase) spec(words ...string) runtime.Spec {
 		l.Fatal(err)
 	}
 	return runtime.Spec{
-		ID: id, Image: l.pulled(Image{}), Entrypoint: []string{"/guest"}, Command: words,
+		ID: id, Image: l.pulled(Image{}), Entrypoint: []string{"/guest"}, Command: words, Users: l.Users,
 		Log: runtime.Log{Dir: dir + "/log"},
 	}
 }

@@ -51,8 +51,6 @@ func Confine(t *testing.T, h *Harness) {
 		"who may not be root":                        nonRoot,
 		"capabilities and confinement":               privileges,
 		"mounts":                                     mounts,
-		"devices":                                    devices,
-		"what CDI says about devices":                cdi,
 		"files in memory":                            files,
 		"a group without a user":                     groupAlone,
 		"a file system that is read-only":            readOnly,
@@ -61,7 +59,6 @@ func Confine(t *testing.T, h *Harness) {
 		"memory of one process, not of the main one": otherOOM,
 		"who goes first when a node has no memory":   oomScore,
 		"the network's files":                        networkFiles,
-		"namespaces of the network":                  networkSpaces,
 		"an init process":                            initProcess,
 		"commands that cannot be run":                unrunnable,
 		"exec delivers all to a slow reader":         execSlow,
@@ -75,6 +72,17 @@ func Confine(t *testing.T, h *Harness) {
 		"hostile links of an image":                  hostileLinks,
 		"hostile volumes of an image":                hostileVolumes,
 		"hostile files of users":                     hostileFiles,
+	} {
+		h.run(t, name, test)
+	}
+}
+
+// Share checks what containers can have of their node only without a user namespace.
+func Share(t *testing.T, h *Harness) {
+	for name, test := range map[string]func(*testCase){
+		"devices":                     devices,
+		"what CDI says about devices": cdi,
+		"namespaces of the network":   networkSpaces,
 	} {
 		h.run(t, name, test)
 	}

@@ -54,7 +54,8 @@ func TestTheProtoNamesTheSameDocuments(t *testing.T) {
 
 // plain are the fields of bytes that have no document.
 var plain = []string{
-	"Document.json", "Documents.json", "SourcePiece.sha256", "UploadSourceRequest.chunk", "BuildChunk.data",
+	"Document.json", "Documents.json", "SourcePiece.sha256", "UploadSourceRequest.chunk",
+	"UploadReleaseFileRequest.chunk", "BuildChunk.data",
 	"ImportBuildRequest.chunk", "BackupChunk.data", "PushImageRequest.chunk", "PutCertificateRequest.pem", "Frame.stdin",
 	"Frame.stdout", "Frame.stderr", "Frame.packed",
 }

@@ -17,6 +17,7 @@ func DocumentIn(f protoreflect.FieldDescriptor) reflect.Type {
 }
 
 var documents = map[string]reflect.Type{
+	"KeepReleaseRequest.release":               reflect.TypeFor[api.KeptRelease](),
 	"ApplyRackRequest.file":                    reflect.TypeFor[rackfile.File](),
 	"PutTeamRequest.team":                      reflect.TypeFor[api.Team](),
 	"MetricsRequest.query":                     reflect.TypeFor[api.MetricsQuery](),

@@ -21,6 +21,14 @@ var (
 	Events       = feed[pb.EventsRequest, api.Event]("Events", readAll)
 )
 
+// The release of Slipway that the rack keeps.
+var (
+	GetKeptRelease    = one[pb.GetRackRequest, api.KeptRelease]("GetKeptRelease", read)
+	ReadReleaseFile   = stream[pb.ReleaseFileRequest, pb.BackupChunk]("ReadReleaseFile", read)
+	UploadReleaseFile = upload[pb.UploadReleaseFileRequest, pb.UploadSourceReply]("UploadReleaseFile", admin, nil)
+	KeepRelease       = done[pb.KeepReleaseRequest]("KeepRelease", admin)
+)
+
 // Apps.
 var (
 	ListApps             = many[pb.ListAppsRequest, api.AppInfo]("ListApps", read)

@@ -97,6 +97,7 @@ type outcome struct {
 	Values   []secret
 	Items    []item
 	Warnings []string
+	CLI      []cliFile
 	Next     string // the label of the link to To
 }
 

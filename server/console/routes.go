@@ -63,6 +63,7 @@ type download func(l *call, w http.ResponseWriter) error
 // downloads returns the files.
 func downloads() map[string]download {
 	return map[string]download{
+		"cli/{file}/download":             downloadCLI,
 		"apps/{app}/logs/download":        downloadLogs,
 		"apps/{app}/builds/{id}/download": downloadBuildLog,
 		"apps/{app}/data/download":        downloadBackup,

@@ -92,7 +92,7 @@ func askInvite(l *call) (*form, error) {
 
 // welcome returns what somebody sees who has accepted an invitation.
 func (l *call) welcome(token string) outcome {
-	o := outcome{Title: "Welcome, " + l.who.Name, To: Path, Next: "Go to the apps",
+	o := outcome{Title: "Welcome, " + l.who.Name, To: Path, Next: "Go to the apps", CLI: l.cliFiles(),
 		Values: []secret{{"Your token", token}},
 		Says:   "Keep your token in your password manager now: you see it only once, and it signs you in next time."}
 	line, err := l.loginLine(token)

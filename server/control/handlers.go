@@ -9,6 +9,10 @@ func (s *Server) Handlers() []calls.Handler {
 		calls.ListTroubles.Handle(s.ListTroubles),
 		calls.ExportRack.Handle(s.ExportRack),
 		calls.ApplyRack.Handle(s.ApplyRack),
+		calls.GetKeptRelease.Handle(s.GetKeptRelease),
+		calls.ReadReleaseFile.Handle(s.ReadReleaseFile),
+		calls.UploadReleaseFile.Handle(s.UploadReleaseFile),
+		calls.KeepRelease.Handle(s.KeepRelease),
 		calls.Events.Handle(s.Events),
 
 		calls.ListApps.Handle(s.ListApps),

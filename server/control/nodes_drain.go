@@ -9,6 +9,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/server/steps/edge"
 	"slipway/server/steps/operations"
 )
 
@@ -32,6 +33,17 @@ func (s *Server) PlanDrain(ctx context.Context, r *pb.NodeRequest) (*api.DrainPl
 	plan.Volumes = slices.DeleteFunc(plan.Volumes,
 		func(d api.DrainVolume) bool { return !s.cfg.Callers.Visible(ctx, d.App) })
 	return &plan, nil
+}
+
+// Leaving says what the drain of a node can still take off it; "" for nothing. Work that runs to its end counts.
+func (s *Server) Leaving(v *state.View, n *api.Node) (string, error) {
+	for _, t := range edge.Traffic(v, n) {
+		if !t.Stays {
+			return t.Address + ": " + t.Reason, nil
+		}
+	}
+	plan, err := s.inspector(v).PlanDrain(n.ID)
+	return plan.Leaving(), err
 }
 
 // PlanDrain returns what a drain of a node would do to each of its processes, according to the scheduler.

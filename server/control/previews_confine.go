@@ -38,6 +38,9 @@ func confine(preview *api.PreviewOf, services []api.ServiceSpec) {
 		s.Paths = slices.DeleteFunc(slices.Clone(s.Paths), func(p api.HostPath) bool { return p.Host != "" })
 		s.Allow, s.Priority, s.Canary, s.Rehearse, s.Copies, s.Strict = nil, 1, nil, false, 0, false
 		replaceShares(s)
+		if asks := s.Security.DisableHostUsers; preview.Fork && asks != nil && !*asks {
+			s.Security.DisableHostUsers = nil
+		}
 		s.Backups, s.BackupSchedule = -1, ""
 		if s.Resource != "" {
 			s.History = -1

@@ -40,12 +40,12 @@ func (s *Server) settingsSection() filePart {
 			return only(&rackfile.Settings{
 				KeepReleases: now.KeepReleases, KeepReleasesDays: now.KeepReleasesDays, TrustedProxies: now.TrustedProxies,
 				ProxySetsProto: now.ProxySetsProto, PublicHTTPS: now.PublicHTTPS, KeepAlive: rackfile.Span(now.KeepAlive),
-				Console: v.Rack().Console,
+				UserNamespaces: now.UserNamespaces, Console: v.Rack().Console,
 			}), nil
 		},
 		put: func(ctx context.Context, _ string, want rackfile.Settings) error {
 			_, err := s.propose(ctx, s.request(ctx, ""), "", state.PutSettings{Settings: api.RackSettings{
-				KeepReleases: want.KeepReleases, KeepReleasesDays: want.KeepReleasesDays,
+				KeepReleases: want.KeepReleases, KeepReleasesDays: want.KeepReleasesDays, UserNamespaces: want.UserNamespaces,
 				RouterSettings: api.RouterSettings{TrustedProxies: want.TrustedProxies, ProxySetsProto: want.ProxySetsProto,
 					PublicHTTPS: want.PublicHTTPS, KeepAlive: time.Duration(want.KeepAlive)},
 			}})

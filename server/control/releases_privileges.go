@@ -12,6 +12,9 @@ import (
 func checkPrivileges(v *state.View, services []api.ServiceSpec) error {
 	for i := range services {
 		spec := &services[i]
+		if err := checkUserNamespace(v, spec); err != nil {
+			return err
+		}
 		asked := spec.Privileges()
 		if len(asked) == 0 || spec.Scale.Count == 0 && !spec.Agent {
 			continue
@@ -40,4 +43,27 @@ func refusingNode(v *state.View, spec *api.ServiceSpec) (refusing *api.Node) {
 		}
 	}
 	return refusing
+}
+
+// checkUserNamespace refuses a service that could not get the user namespace that it, or the rack, insists on.
+func checkUserNamespace(v *state.View, spec *api.ServiceSpec) error {
+	if why := spec.NeedsHostUsers(); why != "" && v.UserNamespaces() == api.NamespacesRequired {
+		return api.Errorf(api.CodeDenied, "service %s cannot run in a user namespace, because %s, and this rack requires "+
+			"one; nothing was built: change the manifest", spec.Name, why)
+	}
+	if asks := spec.Security.DisableHostUsers; asks == nil || !*asks {
+		return nil
+	}
+	var lacking *api.Node
+	for n := range v.Nodes() {
+		if n.HasUserNamespaces() {
+			return nil
+		}
+		lacking = n
+	}
+	if lacking == nil {
+		return nil
+	}
+	return api.Errorf(api.CodeDenied, "service %s has disableHostUsers, and no node has user namespaces; nothing was built: "+
+		"remove the key, or see why in the log of a node such as %s", spec.Name, lacking.Name)
 }

@@ -52,6 +52,7 @@ func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, er
 	from := origin{v: v, p: p, app: app, open: open}
 	if p.Kind == api.KindTask {
 		err := from.taskAssignment(&a)
+		a.Users = v.NamespaceOf(app, &a.Spec)
 		return a, err
 	}
 	if err := from.addSpec(&a); err != nil {
@@ -75,6 +76,7 @@ func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, er
 	addStandby(v, p, &a)
 	useCertificate(&a)
 	equip(v, &a, server)
+	a.Users = v.NamespaceOf(app, &a.Spec)
 	err := addGeneration(v, p, &a)
 	return a, err
 }

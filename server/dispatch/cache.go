@@ -46,6 +46,8 @@ type templateKey struct {
 	volumes  string
 	values   uint64 // their version
 	logins   int64  // their version
+	team     api.TeamName
+	users    api.UserNamespaces
 }
 
 // template is the JSON of an assignment without what differs between copies: the members of the environment, each with
@@ -118,6 +120,7 @@ func (d *assignmentCache) keptTemplate(v *state.View, p *api.Process, open secre
 	}
 	if app, ok := v.App(p.App); ok {
 		at.purge, at.volumes = app.Deleting && v.PurgesVolumesOnDelete(), app.Volumes
+		at.team, at.users = app.Team, v.UserNamespaces()
 		at.logins = passwordsVersion(v, app)
 		if held := valuesOf(v, app); held != nil {
 			at.values = held.Version
@@ -153,24 +156,16 @@ func newTemplate(a api.Assignment) *template {
 	if members := pb.Marshal(a.Env); len(a.Env) > 0 {
 		t.env = append([]byte{','}, members[1:len(members)-1]...)
 	}
+	type left *struct{} // hides the field of the assignment that has its name, so that no other is ever forgotten
 	t.rest = append([]byte{','}, pb.Marshal(struct {
-		App       api.AppName             `json:"app"`
-		Service   api.ServiceName         `json:"service"`
-		Kind      api.Kind                `json:"kind"`
-		Release   api.ReleaseID           `json:"release,omitempty"`
-		Image     api.Image               `json:"image,omitzero"`
-		Spec      api.ServiceSpec         `json:"spec"`
-		Ask       api.Amount              `json:"ask"`
-		Command   []string                `json:"command,omitempty"`
-		Configs   map[string]string       `json:"configs,omitempty"`
-		Secrets   map[string]string       `json:"secrets,omitempty"`
-		Moments   map[api.Moment][]string `json:"moments,omitempty"`
-		InitImage api.Image               `json:"init_image,omitzero"`
-		Portless  bool                    `json:"portless,omitempty"`
-		Purge     bool                    `json:"purge,omitempty"`
-		Volumes   string                  `json:"volumes,omitempty"`
-	}{a.App, a.Service, a.Kind, a.Release, a.Image, a.Spec, a.Ask, a.Command, a.Configs, a.Secrets, a.Moments, a.InitImage,
-		a.Portless, a.Purge, a.Volumes})[1:]...)
+		api.Assignment
+		Process left `json:"process,omitempty"`
+		Slot    left `json:"slot,omitempty"`
+		Attempt left `json:"attempt,omitempty"`
+		Desired left `json:"desired,omitempty"`
+		Env     left `json:"env,omitempty"`
+		Run     left `json:"run,omitempty"`
+	}{Assignment: a})[1:]...)
 	return t
 }
 

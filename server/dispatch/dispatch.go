@@ -48,6 +48,8 @@ type Config struct {
 	StickyKeys func() [][]byte
 	// Issue signs a certificate for hosts, and returns the chain and the key as PEM.
 	Issue func(hosts ...string) ([]byte, error)
+	// Leaving says what the drain of a node can still take off it; "" for nothing.
+	Leaving func(*state.View, *api.Node) (string, error)
 	// Authorize returns an error if the caller in ctx may not act for node. With "", the caller may be any node.
 	Authorize func(ctx context.Context, node api.NodeID) error
 }

@@ -31,6 +31,7 @@ const requestID = "request_id"
 var inner = []string{
 	"UploadSourceRequest.chunk", "UploadSourceRequest.base", "UploadSourceRequest.base_offset",
 	"UploadSourceRequest.base_size", "ImportBuildRequest.chunk", "PushImageRequest.chunk",
+	"UploadReleaseFileRequest.chunk",
 	"Open.node", "Open.id", "Open.stdin", "Open.packed", "Open.port",
 	"Frame.open", "Frame.stdin", "Frame.stdin_close", "Frame.resize", "Frame.packed", "Frame.failure",
 }

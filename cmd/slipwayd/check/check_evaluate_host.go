@@ -25,8 +25,7 @@ func (out *findings) directory(o *checkOptions, d *dirFacts) {
 		out.fail("directory", d.path, "install -d -m 0711 "+d.path, "%s", d.err)
 		return
 	}
-	elsewhere := fmt.Sprintf("slipwayd check --role %s --dir DIRECTORY (and the same --dir for slipwayd %s)", o.role,
-		o.role)
+	elsewhere := fmt.Sprintf("rmdir %s; ln -s DIRECTORY %[1]s (one on a disk; slipway rack install --dir does that)", d.path)
 	switch why := unsuitable[d.filesystem]; {
 	case why != "":
 		out.fail("directory", d.path, elsewhere, "on %s: %s", d.filesystem, why)

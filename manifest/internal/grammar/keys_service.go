@@ -48,12 +48,13 @@ func runKeys() Keys {
 		"ulimits":    ulimits().slipwayOnly(),
 		"sysctls":    sysctls().slipwayOnly(),
 		"test":       text().encrypted(), "develop": tableOf(Keys{"restart": flag()}).slipwayOnly(),
-		"environment": environment("service environment"),
-		"variables":   mapOf(text().encrypted()).slipwayOnly(),
-		"init":        flag(),
-		"privileged":  flag(),
-		"resources":   listOf(name()),
-		"labels":      mapOf(text()).v3().ignoreKind(tree.List),
+		"environment":      environment("service environment"),
+		"variables":        mapOf(text().encrypted()).slipwayOnly(),
+		"init":             flag(),
+		"privileged":       flag(),
+		"resources":        listOf(name()),
+		"labels":           mapOf(text()).v3().ignoreKind(tree.List),
+		"disableHostUsers": flag().v3(),
 		"securityContext": tableOf(Keys{
 			"runAsNonRoot":             flag(),
 			"runAsUser":                whole(0, 1<<31-1),
@@ -337,7 +338,6 @@ func clusterKeys() Keys {
 		"accessControl": tableOf(Keys{
 			"awsPodIdentity": tableOf(Keys{"policyArns": listOf(name())}),
 		}).v3().only("AWS"),
-		"disableHostUsers":    flag().v3().noEffect(),
 		"podManagementPolicy": oneOf("OrderedReady", "Parallel").v3().only("Kubernetes"),
 	}
 }

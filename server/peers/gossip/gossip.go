@@ -10,6 +10,7 @@ package gossip
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -35,6 +36,9 @@ type Config struct {
 	Meta func() []byte
 	// Others returns addresses where other servers may answer.
 	Others func() []string
+	// Admits says whether a connection from an address gets an answer; nil admits all. Packets get one only if they
+	// were encrypted with the key.
+	Admits func(net.Addr) bool
 	Log    *slog.Logger
 }
 
@@ -80,8 +84,11 @@ func Open(cfg Config) (*Gossip, error) {
 	conf.Logger = log.New(io.Discard, "", 0)
 	conf.EnableCompression = false         // a message has a few hundred bytes, and its compressor would need 16 KB
 	conf.DeadNodeReclaimTime = time.Second // a server may return with another address
-	if g.list, err = memberlist.Create(conf); err != nil {
+	if conf.Transport, err = listen(conf, cfg.Admits); err != nil {
 		return nil, fmt.Errorf("gossip on %s: %w", cfg.Addr, err)
+	}
+	if g.list, err = memberlist.Create(conf); err != nil {
+		return nil, errors.Join(fmt.Errorf("gossip on %s: %w", cfg.Addr, err), conf.Transport.Shutdown())
 	}
 	return g, nil
 }

@@ -10,9 +10,11 @@ import (
 	"log/slog"
 	"maps"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -48,6 +50,7 @@ type Link struct {
 	peerCheck    func(machine.Name) error  // see SetPeerCheck; nil admits all
 	claimHandler func(failover.Claim) bool // see SetClaimHandler; nil agrees with none
 	live         map[*bufferedConn]bool
+	known        map[netip.Addr]bool // from which servers have connected
 }
 
 var _ raft.StreamLayer = (*Link)(nil)
@@ -55,7 +58,7 @@ var _ raft.StreamLayer = (*Link)(nil)
 // New serves Raft on a listener. epoch is the one in the data directory.
 func New(l net.Listener, identity *machine.Identity, epoch string, log *slog.Logger) *Link {
 	k := &Link{listener: l, identity: identity, epoch: epoch, log: log, accepted: make(chan net.Conn),
-		closed: make(chan struct{}), live: map[*bufferedConn]bool{}}
+		closed: make(chan struct{}), live: map[*bufferedConn]bool{}, known: map[netip.Addr]bool{}}
 	go k.serve()
 	return k
 }
@@ -102,7 +105,17 @@ func (k *Link) track(g *bufferedConn) *bufferedConn {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.live[g] = true
+	if peer, err := netip.ParseAddrPort(g.RemoteAddr().String()); err == nil {
+		k.known[peer.Addr()] = true
+	}
 	return g
+}
+
+// Knows reports whether a server has had an address. One with several may call from another than it listens on.
+func (k *Link) Knows(addr netip.Addr) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.known[addr]
 }
 
 // Transport returns a transport for a Store over the link.
@@ -215,6 +228,10 @@ func (k *Link) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, e
 func (k *Link) dial(ctx context.Context, addr, greeting string) (*bufferedConn, error) {
 	dialer := tls.Dialer{Config: k.identity.Client(machine.RoleServer)}
 	conn, err := dialer.DialContext(ctx, "tcp", addr)
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+		err = fmt.Errorf("%w; it answers only the servers of its rack: if this one was removed, or the rack was recovered "+
+			"without this server, empty its data directory and join it again", err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("reach the server at %s: %w", addr, err)
 	}
