@@ -117,7 +117,7 @@ func TestDeb(t *testing.T) {
 	mustRun(t, "make", "--no-print-directory", "deb", "VERSION=v9.8.7-test", "OUT="+out)
 	path := filepath.Join(out, "slipway_9.8.7+test_"+strings.TrimSpace(mustRun(t, "dpkg", "--print-architecture"))+".deb")
 	info := mustRun(t, "dpkg-deb", "-I", path)
-	for _, part := range []string{"Package: slipway\n", "Version: 9.8.7+test\n", "containerd (>= 1.6)", "nftables", " conffiles", " postinst", " prerm", " postrm"} {
+	for _, part := range []string{"Package: slipway\n", "Version: 9.8.7+test\n", "containerd (>= 1.6)", "nftables", " postinst", " prerm", " postrm"} {
 		if !strings.Contains(info, part) {
 			t.Errorf("the package does not say %q:\n%s", part, info)
 		}
@@ -125,7 +125,7 @@ func TestDeb(t *testing.T) {
 	content := mustRun(t, "dpkg-deb", "-c", path)
 	for _, part := range []string{
 		"-rwxr-xr-x root/root", "./usr/bin/slipway\n", "./usr/bin/slipwayd\n", "./usr/bin/sliplog\n", "./lib/systemd/system/slipway-server.service\n",
-		"./lib/systemd/system/slipway-agent.service\n", "drwx------ root/root", "./etc/slipway/server.env\n", "./usr/share/doc/slipway/install.md\n",
+		"./lib/systemd/system/slipway-agent.service\n", "./lib/systemd/system/slipway-drain.service\n", "./usr/share/slipway/server.env\n", "./usr/share/doc/slipway/install.md\n",
 		"./usr/share/slipway/prometheus/alerts.yml\n", "./usr/share/slipway/grafana/slipway.json\n",
 	} {
 		if !strings.Contains(content, part) {
@@ -248,6 +248,9 @@ func TestInstall(t *testing.T) {
 	for _, version := range []string{"1.0", "1.1"} {
 		debs = append(debs, makeDeb(t, version, bin, out))
 	}
+	// Up to 0.3, the settings were conffiles, with other comments.
+	mustRun(t, "sh", "-ec", `dpkg-deb -R "$1" "$2"; cd "$2"; install -d -m 0700 etc/slipway; echo '# old' >etc/slipway/server.env
+		echo /etc/slipway/server.env >DEBIAN/conffiles; dpkg-deb -Znone -b . "$1"`, "sh", debs[0], filepath.Join(out, "old"))
 	m := &machine{t: t, root: t.TempDir()}
 	for _, dir := range []string{"var/lib/dpkg/info", "var/lib/dpkg/updates"} {
 		if err := os.MkdirAll(filepath.Join(m.root, dir), 0o755); err != nil {
@@ -297,7 +300,7 @@ func TestScriptsStopNoContainer(t *testing.T) {
 		{"postinst", []string{"configure", ""}, []string{"daemon-reload"}},
 		{"postinst", []string{"configure", "1.0"}, []string{"daemon-reload", "--no-block try-restart slipway-server.service slipway-agent.service"}},
 		{"prerm", []string{"upgrade", "1.1"}, nil},
-		{"prerm", []string{"remove"}, []string{"stop slipway-agent.service slipway-server.service"}},
+		{"prerm", []string{"remove"}, []string{"stop slipway-agent.service slipway-server.service slipway-drain.service"}},
 		{"postrm", []string{"upgrade", "1.1"}, []string{"daemon-reload"}},
 	} {
 		text, err := os.ReadFile(filepath.Join("deb", c.script))
@@ -316,6 +319,7 @@ func TestScriptsStopNoContainer(t *testing.T) {
 		text = bytes.ReplaceAll(text, []byte("/run/systemd/system"), []byte(dir))
 		text = bytes.ReplaceAll(text, []byte("${DPKG_ROOT:-}/"), []byte(dir+"/"))
 		text = bytes.ReplaceAll(text, []byte(`"${DPKG_ROOT:-}"`), []byte(`""`))
+		mustRun(t, "install", "-D", "-t", dir+"/usr/share/slipway", "packaging/etc/server.env", "packaging/etc/agent.env")
 		file := filepath.Join(dir, c.script)
 		if err := os.WriteFile(file, text, 0o755); err != nil {
 			t.Fatal(err)

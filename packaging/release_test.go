@@ -84,7 +84,7 @@ func TestAReleaseHasTheSameBytesEachTime(t *testing.T) {
 	for line := range strings.Lines(mustRun(t, "sh", "-c", `cd "$1" && sha256sum -c SHA256SUMS`, "sh", one)) {
 		listed = append(listed, strings.TrimSuffix(line, ": OK\n"))
 	}
-	if want := strings.Fields(`slipway-darwin-amd64 slipway-darwin-arm64 slipway-linux-amd64 slipway-linux-arm64
+	if want := strings.Fields(`install.sh slipway-darwin-amd64 slipway-darwin-arm64 slipway-linux-amd64 slipway-linux-arm64
 		slipway-windows-amd64.exe slipway-windows-arm64.exe slipway_1.2.3_amd64.deb slipway_1.2.3_arm64.deb
 		slipway_1.2.3_linux_amd64.tar.gz slipway_1.2.3_linux_arm64.tar.gz`); !slices.Equal(listed, want) {
 		t.Fatalf("SHA256SUMS has %q", listed)

@@ -44,8 +44,10 @@ put() { # put MODE FROM… TO, a directory below the root
 	done
 }
 put 0755 "$bin/slipway" "$bin/slipwayd" "$bin/sliplog" "$bin/slipbox" usr/bin
-put 0644 packaging/systemd/slipway-server.service packaging/systemd/slipway-agent.service lib/systemd/system
-put 0644 packaging/etc/server.env packaging/etc/agent.env etc/slipway
+put 0644 packaging/systemd/*.service lib/systemd/system
+# slipwayd rewrites the settings, so they are no conffiles: dpkg would ask about them. postinst copies them once.
+put 0644 packaging/etc/server.env packaging/etc/agent.env usr/share/slipway
+put 0755 packaging/pools/* usr/share/slipway/pools
 put 0644 packaging/prometheus/alerts.yml usr/share/slipway/prometheus
 put 0644 packaging/grafana/slipway.json usr/share/slipway/grafana
 put 0644 README.md docs/*.md usr/share/doc/slipway
@@ -66,14 +68,12 @@ done
 output usr/share/man/man1/slipway.1 scripts/man.sh docs/cli.md 1 "$version"
 output usr/share/man/man8/slipwayd.8 scripts/man.sh docs/slipwayd.md 8 "$version"
 gzip -9n "$root"/usr/share/man/man?/*
-chmod 0700 "$root/etc/slipway"
 
 install -d "$root/DEBIAN"
 for script in postinst prerm postrm; do
 	install -m 0755 "packaging/deb/$script" "$root/DEBIAN/$script"
 done
-printf '%s\n' /etc/slipway/server.env /etc/slipway/agent.env >"$root/DEBIAN/conffiles"
-(cd "$root" && find usr lib etc -type f -print0 | LC_ALL=C sort -z | xargs -0 md5sum) >"$root/DEBIAN/md5sums"
+(cd "$root" && find usr lib -type f -print0 | LC_ALL=C sort -z | xargs -0 md5sum) >"$root/DEBIAN/md5sums"
 # containerd.io of Docker Engine has containerd and runc. It conflicts with Debian's, and provides them without a version.
 cat >"$root/DEBIAN/control" <<TXT
 Package: slipway
@@ -82,7 +82,7 @@ Architecture: $arch
 Maintainer: Slipway maintainers <maintainers@slipway.invalid>
 Installed-Size: $(find "$root" -type f -printf '%s\n' | awk '{ k += int(($1 + 1023) / 1024) } END { print k }')
 Depends: containerd (>= 1.6) | containerd.io (>= 1.6), runc (>= 1.1) | containerd.io (>= 1.6), nftables, iproute2, util-linux
-Recommends: git, tini, chrony | time-daemon
+Recommends: apparmor, git, tini, chrony | time-daemon
 Section: admin
 Priority: optional
 Description: self-hosted platform for twelve-factor apps

@@ -1,7 +1,8 @@
 #!/bin/sh
 # Builds all that can be published:
 #   scripts/release.sh VERSION OUT
-# replaces the directory OUT. The same source and tools give the same bytes.
+# replaces the directory OUT. The same source and tools give the same bytes. RELEASE_URL is where it will be
+# published, for install.sh.
 set -eu
 version=$1 out=$2
 cd "$(dirname "$0")/.."
@@ -33,7 +34,8 @@ for arch in amd64 arm64; do
 	build darwin $arch slipway "$work/out/slipway-darwin-$arch"
 	build windows $arch slipway "$work/out/slipway-windows-$arch.exe"
 done
-(cd "$work/out" && sha256sum slipway* >SHA256SUMS)
+sed "s|@URL@|${RELEASE_URL:-}|" packaging/get.sh >"$work/out/install.sh"
+(cd "$work/out" && sha256sum install.sh slipway* >SHA256SUMS)
 
 # A build that fails leaves the last release as it is.
 rm -rf "$out"

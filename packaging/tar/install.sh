@@ -41,12 +41,9 @@ before=
 [ ! -e "$to/usr/bin/slipwayd" ] || before=yes
 find files -type f | while read -r file; do
 	path=${file#files}
-	case $path in
-	/etc/*) [ ! -e "$to$path" ] || continue ;;
-	/lib/*) path=/usr$path ;;
-	esac
+	case $path in /lib/*) path=/usr$path ;; esac
 	mode=0644
-	case $path in /usr/bin/*) mode=0755 ;; esac
+	case $path in /usr/bin/* | */pools/*) mode=0755 ;; esac
 	mkdir -p "$to${path%/*}"
 	# A program that runs cannot be written to, and none may ever be there in part.
 	install -m $mode "$file" "$to$path.new"

@@ -13,17 +13,18 @@ func (s CLI) addNodesCommand() *cobra.Command {
 	var j machines.Joining
 	var options machines.Options
 	var servers bool
+	var plan planFlags
 	c := s.NewCommand(shell.Command{
 		Use: "add HOST...", Short: "Add machines to the rack, over SSH", Args: shell.Between(1, -1),
-		Long: "Check the machines, send them the package, and let them join as nodes. The package must have the version\n" +
-			"of the rack. Each machine gets a join token of its own, so the tokens that you have stay valid. Hosts are\n" +
+		Long: "Check the machines, show the plan, send them the package that the rack keeps, and let them join as\n" +
+			"nodes. Each machine gets a join token of its own, so the tokens that you have stay valid. Hosts are\n" +
 			"written as for slipway rack install. After an interruption, type the command again: it continues.",
 		Example: "  slipway nodes add root@203.0.113.4 root@203.0.113.5\n  slipway nodes add admin@b admin@c --server",
 		Run: func(ctx context.Context, args []string) error {
-			j.Hosts = args
+			j.Hosts, j.Approve = args, s.approval(ctx, &plan)
 			return machines.With(s.Shell, options, func(o *machines.Operator) error {
 				done, err := o.Add(ctx, j, servers)
-				if err != nil {
+				if err != nil || plan.dry {
 					return err
 				}
 				return s.Print(done, func() error {
@@ -33,6 +34,6 @@ func (s CLI) addNodesCommand() *cobra.Command {
 		},
 	})
 	c.Flags().BoolVar(&servers, "server", false, "make them servers too; a rack should have 1, 3 or 5")
-	joiningFlags(c, &j, &options)
+	joiningFlags(c, &j, &options, &plan)
 	return c
 }

@@ -123,7 +123,7 @@ func volumeIn(plan api.DrainPlan, id api.VolumeID) api.DrainVolume {
 func (s CLI) sayDrained(info api.NodeInfo, plan api.DrainPlan, took time.Duration) {
 	n, data, staying := info.Node, movable(info), stayingOf(plan)
 	if len(data)+len(staying)+len(info.Traffic) == 0 {
-		s.Say("Node %s is drained (%s); to remove it, stop its agent, then: slipway nodes remove %s; to use it again: slipway nodes uncordon %s",
+		s.Say("Node %s is drained (%s); to remove it: slipway nodes remove %s --clean; to use it again: slipway nodes uncordon %s",
 			n.Name, shell.FormatDuration(took), n.ID, n.ID)
 		return
 	}

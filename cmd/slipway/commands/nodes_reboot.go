@@ -24,7 +24,8 @@ func (s CLI) rebootCommand() *cobra.Command {
 			"spreads the copies of services again. It stops at the first failure, and never takes away the majority of\n" +
 			"three or more servers. After an interruption, type the same command again within a day: it continues, and\n" +
 			"may run your command once more on the machine where it stopped.",
-		Example: "  slipway nodes reboot --all --run 'apt-get update && apt-get -y upgrade'\n  slipway nodes reboot n3 --yes",
+		Example: "  slipway nodes reboot --all --run 'apt-get update && apt-get -y -o Dpkg::Options::=--force-confold upgrade'\n" +
+			"  slipway nodes reboot n3 --yes",
 		Run: func(ctx context.Context, args []string) error {
 			if all == (len(args) > 0) {
 				return shell.Usage("name the machines to reboot, or add --all; not both")
@@ -51,7 +52,7 @@ func (s CLI) rebootCommand() *cobra.Command {
 		"least time from the start of a drain to the reboot, for load balancers and DNS to notice")
 	c.Flags().BoolVar(&in.Downtime, "allow-downtime", false, "reboot a node also if some of its processes cannot leave it")
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
-	reachFlags(c, &in.Reach)
+	roundFlags(c, &in.Reach)
 	sshFlags(c, &options, 15*time.Minute)
 	return c
 }

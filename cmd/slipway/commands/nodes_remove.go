@@ -5,25 +5,52 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/cmd/slipway/machines"
 	"slipway/cmd/slipway/shell"
 )
 
 func (s CLI) removeNodeCommand() *cobra.Command {
-	yes := false
+	var yes, clean, deleteData bool
+	var reach machines.Reach
+	var options machines.Options
 	c := s.NewCommand(shell.Command{
 		Use: "remove NODE", Names: shell.NodeNames, Short: "Remove a node that is down or empty", Args: shell.Between(1, 1),
 		Long: "Remove a node that is down or empty. If it has the data of databases or volumes, the command lists\n" +
 			"them. On a terminal, it asks first. Services that had data there wait until you restore it or give\n" +
 			"it up. The agent of the node cannot connect any more; to join the machine again, empty its data\n" +
-			"directory first.",
-		Example: "  slipway nodes remove n3",
-		Run:     func(ctx context.Context, args []string) error { return s.removeNode(ctx, args[0], yes) },
+			"directory first.\n\n" +
+			"With --clean, its server leaves the rack too, and Slipway is taken off the machine over SSH. Its data\n" +
+			"move to /var/lib/slipway/removed-TIME, so it can join again.",
+		Example: "  slipway nodes remove n3\n  slipway nodes drain n3 && slipway nodes remove n3 --clean",
+		Run: func(ctx context.Context, args []string) error {
+			remove := func() error { return s.removeNode(ctx, args[0], yes) }
+			var err error
+			switch {
+			case clean:
+				err = machines.With(s.Shell, options, func(o *machines.Operator) error {
+					return o.Clean(ctx, args[0], reach, deleteData, remove)
+				})
+			case deleteData:
+				err = shell.Usage("--delete-data needs --clean")
+			default:
+				err = remove()
+			}
+			if err != nil {
+				return err
+			}
+			return s.Print(map[string]any{"node": args[0], "removed": true}, shell.Nothing)
+		},
 	})
+	c.Flags().BoolVar(&clean, "clean", false, "also take Slipway off the machine, over SSH")
+	c.Flags().BoolVar(&deleteData, "delete-data", false, "with --clean: also delete the data on the machine")
+	reachFlags(c, &reach)
+	sshFlags(c, &options, 5*time.Minute)
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
 	return c
 }
@@ -54,7 +81,7 @@ func (s CLI) removeNode(ctx context.Context, node string, yes bool) error {
 		return err
 	}
 	s.sayWaysBack(ctx, rack, info.Volumes)
-	return s.Print(map[string]any{"node": node, "removed": true}, shell.Nothing)
+	return nil
 }
 
 // dataOf names the data of a record.

@@ -102,28 +102,7 @@ func (s CLI) installAWS(ctx context.Context, at stack.Place, set *stack.Settings
 	})
 }
 
-const uninstallHelp = `Delete a rack that slipway rack install aws has created. The command lists what it will delete and what
-stays, and asks. It uses your keys for AWS, and needs no login to the rack.
-
-The data stay: the machines stop, and their disks become snapshots. The buckets stay too, and so does
-the network with the databases in it. With --delete-data, the snapshots, the buckets and the network are
-deleted. Resources of apps at AWS are never deleted; remove them first, with slipway resources remove.`
-
-func (s CLI) uninstallCommand() *cobra.Command {
-	var at stack.Place
-	deleteData, yes := false, false
-	c := s.NewCommand(shell.Command{
-		Use: "uninstall", Short: "Delete a rack at AWS, and keep its data", Long: uninstallHelp,
-		Example: "  slipway rack uninstall --region eu-west-1\n  slipway rack uninstall --name trial --delete-data --yes",
-		Run:     func(ctx context.Context, _ []string) error { return s.uninstall(ctx, at, deleteData, yes) },
-	})
-	c.Flags().BoolVar(&deleteData, "delete-data", false, "also delete the disks, the backups and the network")
-	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
-	placeFlags(c, &at)
-	return c
-}
-
-func (s CLI) uninstall(ctx context.Context, at stack.Place, deleteData, yes bool) error {
+func (s CLI) uninstallAWS(ctx context.Context, at stack.Place, deleteData, yes bool) error {
 	if s.RackFlag != "" { // ignoring it could delete another rack than is meant
 		return shell.Usage("--rack names a login, and this command needs the stack; name it with --name and --region")
 	}

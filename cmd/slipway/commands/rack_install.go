@@ -15,20 +15,33 @@ import (
 func (s CLI) rackInstallCommand() *cobra.Command {
 	var in machines.Installing
 	var options machines.Options
+	var plan planFlags
+	var roots string
 	c := s.NewCommand(shell.Command{
 		Use: "install HOST... --domain DOMAIN", Short: "Create a rack on your machines, over SSH", Args: shell.Between(1, -1),
-		Long: "Check the machines, send them the package, create a rack, log in to it, and print its DNS records. Every\n" +
-			"machine becomes a node. The first one becomes a server too, or the first three if you name that many.\n\n" +
+		Long: "Check the machines, show the plan, send them the package, create a rack, log in to it, and say what is\n" +
+			"left to do. Every machine becomes a node. The first one becomes a server too, or the first three if you\n" +
+			"name that many. With --email, apps get certificates from Let's Encrypt, whose terms you accept.\n\n" +
 			"This runs your own ssh, with your configuration and keys. A HOST is USER@HOST or ssh://USER@HOST:PORT.\n" +
 			"The user is root, or may use sudo without a password. The machines need Linux with systemd, and this\n" +
 			"computer must reach their port 7420. After an interruption, type the command again: it continues.",
-		Example: "  slipway rack install root@203.0.113.1 --domain apps.example.com\n" +
+		Example: "  slipway rack install root@203.0.113.1 --domain apps.example.com --email ops@example.com\n" +
 			"  slipway rack install root@a root@b root@c --domain apps.example.com --package bin/release",
 		Run: func(ctx context.Context, args []string) error {
-			in.Hosts = args
+			in.Hosts, in.Approve = args, s.approval(ctx, &plan)
+			if roots != "" {
+				text, err := shell.ReadText(roots)
+				in.Certifier.Roots = string(text)
+				if err != nil {
+					return shell.Usage("read the roots: %w", err)
+				}
+			}
+			if in.Certifier.Email == "" && in.Certifier.Directory+roots != "" {
+				return shell.Usage("--acme and --acme-roots need --email")
+			}
 			return machines.With(s.Shell, options, func(o *machines.Operator) error {
 				done, err := o.Install(ctx, in)
-				if err != nil {
+				if err != nil || plan.dry {
 					return err
 				}
 				return s.Print(done, func() error { return s.Println(whatIsLeft(done)) })
@@ -41,24 +54,47 @@ func (s CLI) rackInstallCommand() *cobra.Command {
 		"network for the processes, with a /24 for each node; nothing else may use it")
 	c.Flags().StringVar(&in.API, "api", "",
 		"HOST:PORT at which this computer reaches port 7420 of the first machine, if that is through a tunnel")
-	joiningFlags(c, &in.Joining, &options)
+	c.Flags().StringVar(&in.Certifier.Email, "email", "", "get certificates that browsers trust; the CA writes to this address")
+	c.Flags().StringVar(&in.Certifier.Directory, "acme", "", "URL of the directory of another ACME CA, or staging")
+	c.Flags().StringVar(&roots, "acme-roots", "", "file with the root certificates for the connection to that directory")
+	joiningFlags(c, &in.Joining, &options, &plan)
 	c.AddCommand(s.installAWSCommand())
 	return c
 }
 
 // whatIsLeft returns the last lines of an installation.
 func whatIsLeft(done machines.Installed) string {
-	return fmt.Sprintf(`
-Rack %s is ready, and is the current one. This is left to do:
+	left := []string{
+		"Create these DNS records:\n" + dnsRecords(done),
+		"If you have a firewall, open ports 80 and 443 to your visitors, and 7420 and 7421 to those who deploy.\n" +
+			"   7422, 7424, 4789 and 7425 are only for the machines of the rack.",
+	}
+	if done.Certifier == "" {
+		left = append(left, "Get certificates that browsers trust: slipway certs authority set --email ADDRESS")
+	}
+	text := fmt.Sprintf("\nRack %s is ready, and is the current one. This is left to do:\n\n", done.Rack)
+	for i, step := range append(left, "Keep backups outside of these machines: slipway rack bucket set --help") {
+		text += fmt.Sprintf("%d. %s\n", i+1, step)
+	}
+	return text + "\nThen type this in the directory of an app: slipway deploy"
+}
 
-1. Create these DNS records:
-%s
-2. Open ports 80 and 443 to your visitors, and 7420 and 7421 to those who deploy. Close 7422, 7424, 4789 and 7425 to
-   all but the machines of the rack.
-3. Get certificates that browsers trust: slipway certs authority set --email ADDRESS
-4. Keep backups outside of these machines: slipway rack bucket set --help
+// planFlags say what follows the plan of an installation.
+type planFlags struct{ dry, yes bool }
 
-Then type this in the directory of an app: slipway deploy`, done.Rack, dnsRecords(done))
+// approval returns what shows a plan, and asks a person on a terminal. Scripts are not asked, because existing ones
+// could not answer.
+func (s CLI) approval(ctx context.Context, f *planFlags) func(machines.Plan) (bool, error) {
+	return func(plan machines.Plan) (bool, error) {
+		if f.dry {
+			return false, s.Print(plan, func() error { return s.Println(plan.String()) })
+		}
+		s.Say("%s", plan)
+		if f.yes || !s.Attended() {
+			return true, nil
+		}
+		return true, s.Confirm(ctx, "Go on?")
+	}
 }
 
 // dnsRecords returns the records that lead the apps of a rack to machines, as in a zone file.
@@ -71,9 +107,14 @@ func dnsRecords(done machines.Installed) string {
 }
 
 // joiningFlags adds the flags of the commands that bring machines into a rack.
-func joiningFlags(c *cobra.Command, j *machines.Joining, options *machines.Options) {
+func joiningFlags(c *cobra.Command, j *machines.Joining, options *machines.Options, plan *planFlags) {
+	c.Flags().BoolVar(&plan.dry, "dry-run", false, "show the plan, and change nothing")
+	c.Flags().BoolVarP(&plan.yes, "yes", "y", false, "do not ask")
+	c.Flags().StringSliceVar(&j.Accept, "accept", nil, "go on if the check with this name fails, such as sync; may be repeated")
+	c.Flags().StringVar(&j.Dir, "dir", "",
+		"new directory for the data, such as on a volume; /var/lib/slipway becomes a link to it")
 	c.Flags().StringVar(&options.Package, "package", "",
-		"a package, or the directory of a release (default: the packages beside this program)")
+		"a package, or the directory of a release (default: that of the rack, or the one beside this program)")
 	c.Flags().StringVar(&j.Network, "private-network", "",
 		"network in which the machines reach each other, such as 10.0.0.0/24 (default: the one that ssh uses)")
 	c.Flags().StringVar(&j.Encrypt, "encrypt", "auto",
@@ -86,6 +127,13 @@ func reachFlags(c *cobra.Command, r *machines.Reach) {
 	c.Flags().StringVar(&r.User, "ssh-user", "", "user for ssh (default: the one that added the machine, or root)")
 	c.Flags().StringArrayVar(&r.Hosts, "ssh", nil,
 		"MACHINE=HOST, how ssh reaches a machine; may be repeated (default: its label ssh, or its address)")
+	c.Flags().BoolVar(&r.SessionManager, "session-manager", false,
+		"reach a rack of rack install aws through the CLI of AWS, without a key pair or an open port")
+}
+
+// roundFlags adds the flags of the commands that work on one machine of a rack after the other.
+func roundFlags(c *cobra.Command, r *machines.Reach) {
+	reachFlags(c, r)
 	c.Flags().StringArrayVar(&r.Skip, "skip", nil, "leave out this machine; may be repeated")
 }
 

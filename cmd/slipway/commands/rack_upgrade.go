@@ -53,7 +53,7 @@ func (s CLI) upgradeCommand() *cobra.Command {
 	c.Flags().StringVar(&f.passphraseFile, "passphrase-file", "",
 		"file with the passphrase of the backup (default: standard input)")
 	c.Flags().BoolVar(&f.noBackup, "no-backup", false, "do not back up the rack first")
-	reachFlags(c, &f.Reach)
+	roundFlags(c, &f.Reach)
 	sshFlags(c, &f.Options, 5*time.Minute)
 	return c
 }

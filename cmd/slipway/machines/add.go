@@ -36,7 +36,7 @@ func (o *Operator) Add(ctx context.Context, j Joining, servers bool) (Installed,
 	if err != nil {
 		return Installed{}, err
 	}
-	o.checks = checkFlags(info, rack)
+	o.checks, o.accept = checkFlags(info, rack), j.Accept
 	var all []newcomer
 	err = o.step("Checking "+shell.Count(len(hosts), "machine"), func() error {
 		toward, _ := netip.ParseAddr(hostOf(leader.Addr)) // if it is a name, the default route decides
@@ -48,13 +48,64 @@ func (o *Operator) Add(ctx context.Context, j Joining, servers bool) (Installed,
 		}
 		return checkDistinct(all, rack)
 	})
-	if err == nil {
-		err = o.prepare(ctx, all, leader.Version)
-	}
 	if err != nil {
 		return Installed{}, err
 	}
-	return o.admit(ctx, all, j.Encrypt)
+	if o.comesFromOutside(ctx, rack) {
+		faceOutside(ctx, all)
+	}
+	in := newcomers{Joining: j, all: all, version: leader.Version}
+	parcels, goOn, err := o.approve(ctx, in)
+	if err == nil && goOn {
+		err = o.prepare(ctx, in, parcels)
+	}
+	if err != nil || !goOn {
+		return Installed{}, err
+	}
+	done, err := o.admit(ctx, all, j.Encrypt)
+	if err == nil {
+		o.keep(ctx, parcels)
+		err = o.rememberOutside(ctx, all)
+	}
+	return done, err
+}
+
+// comesFromOutside reports whether this computer reaches the rack at an address that no server has in it, and
+// new servers can have such a second one.
+func (o *Operator) comesFromOutside(ctx context.Context, rack fleet) bool {
+	conf, _ := o.LoadConfig() // it has connected with that
+	_, login, _ := o.ChooseRack(conf)
+	host := hostOf(login.Addr)
+	addr, _ := netip.ParseAddr(host)
+	inside := func(m member) bool { return m.server != nil && hostOf(m.server.Addr) == host }
+	u, _ := o.rack.PlanUpgrade(ctx)
+	return u.Format >= keptFormat && host != "localhost" && !addr.IsLoopback() && !slices.ContainsFunc(rack, inside)
+}
+
+// rememberOutside adds the second addresses of new servers to the login. The rack tells only the first ones.
+func (o *Operator) rememberOutside(ctx context.Context, all []newcomer) error {
+	outside := slices.DeleteFunc(slices.Clone(all), func(n newcomer) bool { return !n.outside })
+	if len(outside) == 0 {
+		return nil
+	}
+	conf, err := o.LoadConfig()
+	name, login, _ := o.ChooseRack(conf)
+	if err != nil || name == "" {
+		return err
+	}
+	ways, err := o.ways(ctx, outside, "")
+	if err != nil {
+		return err
+	}
+	for _, addr := range ways[0] {
+		if addr != login.Addr && !slices.Contains(login.Others, addr) {
+			login.Others = append(login.Others, addr)
+		}
+	}
+	saved := conf.Racks[name]
+	saved.Others = login.Others
+	conf.Racks[name] = saved
+	return o.SaveConfig(conf)
 }
 
 // leaderOf returns the leader of a rack that other machines can join.
@@ -88,20 +139,12 @@ func (o *Operator) meet(
 	})
 }
 
-// prepare installs the package on the machines that are in no rack yet, and checks them. version is that of the rack;
-// "" if it is new.
-func (o *Operator) prepare(ctx context.Context, all []newcomer, version string) error {
-	bare := slices.DeleteFunc(slices.Clone(all), func(n newcomer) bool { return n.member() })
+// prepare installs the package on the machines that lack it, and checks them. Those that have kept their data start
+// at once, because a server needs the others for that.
+func (o *Operator) prepare(ctx context.Context, in newcomers, parcels []parcel) error {
+	bare, version := slices.DeleteFunc(slices.Clone(in.all), func(n newcomer) bool { return !n.bare() }), in.version
 	if len(bare) == 0 {
 		return nil
-	}
-	var machines []*facts
-	for _, n := range bare {
-		machines = append(machines, n.facts)
-	}
-	parcels, err := o.parcels(machines)
-	if err != nil {
-		return err
 	}
 	has, err := o.deliver(ctx, parcels)
 	if err != nil {
@@ -114,14 +157,23 @@ func (o *Operator) prepare(ctx context.Context, all []newcomer, version string) 
 	err = o.step("Installing it", func() error {
 		return each(len(parcels), func(i int) error {
 			p := parcels[i]
-			_, err := o.ssh.run(ctx, p.to.host, installScript.with("name", p.remoteName()).with("version", has), nil)
+			install := installScript.with("name", p.remoteName()).with("version", has).with("dir", in.dirOf(p.to))
+			_, err := o.ssh.run(ctx, p.to.host, install, nil)
 			return err
 		})
 	})
 	if err != nil {
 		return err
 	}
-	return o.checkAll(ctx, bare)
+	if err := o.checkAll(ctx, bare); err != nil {
+		return err
+	}
+	return each(len(bare), func(i int) (err error) {
+		if bare[i].member() {
+			_, err = o.ssh.run(ctx, bare[i].host, reviveScript, nil)
+		}
+		return err
+	})
 }
 
 // checkAll runs slipwayd check on machines, and prints each warning once.
@@ -150,7 +202,7 @@ func (o *Operator) check(ctx context.Context, n newcomer, flags string) (warning
 	if err != nil {
 		return nil, err
 	}
-	return judgeReport(n.facts, a.text("report"))
+	return judgeReport(n.facts, a.text("report"), o.accept)
 }
 
 // admit lets machines join, one after the other, and waits for each.
@@ -212,7 +264,7 @@ func (o *Operator) join(ctx context.Context, n newcomer, role string, info api.R
 	if err != nil {
 		return err
 	}
-	flags := fmt.Sprintf("--role %s --address %s --http %d --https %d", role, n.addr, info.HTTPPort, info.HTTPSPort)
+	flags := fmt.Sprintf("--role %s %s --http %d --https %d", role, n.addressFlags(role), info.HTTPPort, info.HTTPSPort)
 	checks := "--role " + role
 	if role == "server" {
 		flags += " --domain " + info.Domain

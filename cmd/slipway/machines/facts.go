@@ -27,6 +27,7 @@ type facts struct {
 	source       netip.Addr   // its address towards the rack, or towards the internet
 	addresses    []netip.Addr // all of IPv4
 	version      string       // of the installed daemon; "" for none
+	dir          string       // where /var/lib/slipway leads, if it is a link
 	cached       []string     // the files that earlier runs have sent
 	trust        string       // the CAs of its rack, as PEM
 	server, node part
@@ -61,7 +62,7 @@ var routeSource = pattern.New(` src (\S+)`)
 func parseFacts(host Host, a answer, began, ended time.Time) facts {
 	f := facts{
 		host: host, system: a.text("system"), boot: a.text("boot"), version: a.text("version"), cached: a["cached"],
-		systemd: a.text("systemd") != "", apt: a.text("apt") != "", trust: a.text("trust"),
+		systemd: a.text("systemd") != "", apt: a.text("apt") != "", trust: a.text("trust"), dir: a.text("dir"),
 		arch:   cmp.Or(map[string]string{"x86_64": "amd64", "aarch64": "arm64"}[a.text("arch")], a.text("arch")),
 		server: parsePart(a, machine.RoleServer), node: parsePart(a, machine.RoleAgent),
 	}

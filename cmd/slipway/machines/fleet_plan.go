@@ -166,6 +166,8 @@ type Reach struct {
 	Skip  []string
 	User  string   // in place of the user that the rack knows
 	Hosts []string // MACHINE=HOST
+	// SessionManager reaches machines at AWS without a key pair or an open port.
+	SessionManager bool
 }
 
 // hosts returns the destination of each machine that is not skipped, by ID: the one that the user names, the one in its
@@ -174,10 +176,13 @@ func (r Reach) hosts(all fleet) (map[string]Host, error) {
 	texts := map[string]string{}
 	for _, m := range all {
 		var text string
-		if m.node != nil {
-			text = cmp.Or(m.node.Labels[sshLabel], "root@"+m.node.Addr)
-		} else {
+		switch {
+		case m.node == nil:
 			text = "root@" + hostOf(m.server.Addr)
+		case r.SessionManager:
+			text = "root@" + m.node.Addr
+		default:
+			text = cmp.Or(m.node.Labels[sshLabel], "root@"+m.node.Addr)
 		}
 		texts[m.id()] = asUser(text, r.User)
 	}

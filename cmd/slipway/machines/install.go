@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/mail"
 	"net/netip"
 	"slices"
 	"time"
@@ -22,6 +23,8 @@ type Installing struct {
 	Processes string // the network of the processes
 	Servers   int    // 0 for the usual number
 	API       string // HOST:PORT at which this computer reaches the first server; "" to find out
+	// Certifier is the CA for the certificates of apps; it has no Email if the user has named none.
+	Certifier api.CertificateAuthority
 }
 
 // Installed describes a new rack, or the machines that were added to one.
@@ -29,6 +32,8 @@ type Installed struct {
 	Rack     string    `json:"rack"` // its name on this computer
 	Domain   string    `json:"domain"`
 	Machines []Machine `json:"machines"`
+	// Certifier is the directory of the CA that issues the certificates of apps; "" for none.
+	Certifier string `json:"certifier,omitempty"`
 }
 
 // Machine is a machine that has come into a rack.
@@ -45,22 +50,22 @@ func (o *Operator) Install(ctx context.Context, in Installing) (Installed, error
 	if err != nil {
 		return Installed{}, err
 	}
-	first, version := all[0], ""
+	if in.API == "" {
+		faceOutside(ctx, all)
+	}
+	first, machines := all[0], newcomers{Joining: in.Joining, all: all, first: true, api: in.API}
 	if first.member() {
-		version = first.version
+		machines.version = first.version
 	}
-	if err := o.prepare(ctx, all, version); err != nil {
+	parcels, goOn, err := o.approve(ctx, machines)
+	if err == nil && goOn {
+		err = o.prepare(ctx, machines, parcels)
+	}
+	if err == nil && goOn {
+		err = o.create(ctx, first, domain, in.Processes)
+	}
+	if err != nil || !goOn {
 		return Installed{}, err
-	}
-	if len(first.roles()) > 0 {
-		err := o.step(fmt.Sprintf("Creating the rack on %s", first.host), func() error {
-			_, err := o.ssh.run(ctx, first.host, setupScript.with("domain", domain).with("address", first.addr.String()).
-				with("network", in.Processes), nil)
-			return o.journal(ctx, first.host, err)
-		})
-		if err != nil {
-			return Installed{}, err
-		}
 	}
 	name, err := o.login(ctx, all, in.API)
 	if err != nil {
@@ -69,7 +74,43 @@ func (o *Operator) Install(ctx context.Context, in Installing) (Installed, error
 	first.server.active, first.node.active, first.server.settings, first.node.settings = true, true, "", ""
 	done, err := o.admit(ctx, all, in.Encrypt)
 	done.Rack = name
+	if err != nil {
+		return done, err
+	}
+	if len(parcels) == 0 { // an earlier run has installed them
+		parcels, _ = o.parcels([]*facts{first.facts})
+	}
+	o.keep(ctx, parcels)
+	done.Certifier, err = o.certify(ctx, in.Certifier)
 	return done, err
+}
+
+// create creates the rack on its first machine, unless that has it.
+func (o *Operator) create(ctx context.Context, first newcomer, domain, network string) error {
+	if len(first.roles()) == 0 {
+		return nil
+	}
+	return o.step(fmt.Sprintf("Creating the rack on %s", first.host), func() error {
+		setup := setupScript.with("domain", domain).with("addresses", first.addressFlags("server")).with("network", network)
+		_, err := o.ssh.run(ctx, first.host, setup, nil)
+		return o.journal(ctx, first.host, err)
+	})
+}
+
+// certify gives the rack its CA for the certificates of apps, unless it has one, and returns the directory of that.
+func (o *Operator) certify(ctx context.Context, want api.CertificateAuthority) (string, error) {
+	has, err := o.rack.CertificateAuthority(ctx)
+	if err == nil || want.Email == "" {
+		return has.Directory, nil
+	}
+	err = o.Step("Setting the ACME CA, whose terms you accept", func() (string, error) {
+		has, err = o.rack.SetCertificateAuthority(ctx, want, "")
+		return has.Directory, err
+	})
+	if err != nil {
+		return "", fmt.Errorf("the rack runs, but without certificates: %w; see: slipway certs authority set --help", err)
+	}
+	return has.Directory, nil
 }
 
 // survey checks the flags and the machines, and changes nothing.
@@ -92,7 +133,11 @@ func (o *Operator) survey(ctx context.Context, in Installing) (all []newcomer, d
 		return nil, "", shell.Usage("--network %q is not a network of IPv4 with room for a /24 for each node, such as "+
 			"172.20.0.0/14", in.Processes)
 	}
-	o.checks = " --network " + in.Processes
+	if to, err := mail.ParseAddress(in.Certifier.Email); in.Certifier.Email != "" &&
+		(err != nil || to.Address != in.Certifier.Email) {
+		return nil, "", shell.Usage("--email %.80q is not an address, such as ops@example.com", in.Certifier.Email)
+	}
+	o.checks, o.accept = " --network "+in.Processes, in.Accept
 	if _, err := o.LoadConfig(); err != nil { // the login has to go there
 		return nil, "", err
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +15,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/api/pattern"
 	"slipway/cmd/slipway/shell"
 )
 
@@ -25,7 +27,18 @@ type Joining struct {
 	Hosts   []string
 	Network string // the network in which the machines reach each other; "" to find out
 	Encrypt string // auto, on or off
+	Dir     string // where the data go on each machine; "" for /var/lib/slipway itself
+	// Accept has the names of checks that may fail.
+	Accept []string
+	// Approve gets the plan before anything changes. If it returns false, nothing does.
+	Approve func(Plan) (bool, error)
 }
+
+// The unit of the server hides some directories, and others do not outlast a reboot.
+var (
+	plainDir = pattern.New(`^(/[\w.-]+)+$`)
+	unfitDir = pattern.New(`^/(home|root|tmp|var/tmp|run|var/lib/slipway)(/|$)`)
+)
 
 // parse checks the flags.
 func (j Joining) parse() (hosts []Host, network netip.Prefix, err error) {
@@ -41,6 +54,10 @@ func (j Joining) parse() (hosts []Host, network netip.Prefix, err error) {
 	}
 	if !slices.Contains([]string{"auto", "on", "off"}, j.Encrypt) {
 		return nil, network, shell.Usage("--encrypt takes auto, on or off, got %q", j.Encrypt)
+	}
+	if j.Dir != "" && (!plainDir.MatchString(j.Dir) || path.Clean(j.Dir) != j.Dir || unfitDir.MatchString(j.Dir)) {
+		return nil, network, shell.Usage("--dir %.80q is not an absolute path such as /mnt/volume/slipway, outside of /home, "+
+			"/root, /tmp, /run and /var/lib/slipway", j.Dir)
 	}
 	if j.Network != "" {
 		if network, err = netip.ParsePrefix(j.Network); err != nil || !network.Addr().Is4() {
@@ -81,6 +98,19 @@ type newcomer struct {
 	*facts
 	addr   netip.Addr
 	serves bool // it becomes a server too
+	// outside means that its server also answers clients at the address that ssh has reached.
+	outside bool
+}
+
+// bare reports whether the machine needs the package. One with an identity has kept its data when it was uninstalled.
+func (n newcomer) bare() bool { return !n.member() || n.version == "" }
+
+// addressFlags returns the addresses of the machine, for slipwayd setup and join.
+func (n newcomer) addressFlags(role string) string {
+	if role == "server" && n.outside {
+		return fmt.Sprintf("--address %s --client-address %s", n.addr, n.reached)
+	}
+	return "--address " + n.addr.String()
 }
 
 // roles returns the roles in which the machine has yet to join, or to finish that.
@@ -117,8 +147,8 @@ func address(f *facts, network netip.Prefix, first bool) (netip.Addr, error) {
 		return netip.Addr{}, api.Errorf(api.CodeInvalid, "%s has no address in %s (ip addr shows %v); correct --private-network",
 			f.host, network, f.addresses)
 	}
-	return netip.Addr{}, api.Errorf(api.CodeInvalid, "%s has no route with an address of IPv4; name the network in which "+
-		"the machines reach each other with --private-network", f.host)
+	return netip.Addr{}, api.Errorf(api.CodeInvalid, "%s has no route with an address of IPv4, which a rack needs; if it "+
+		"has only IPv6, give it a private network, and name that with --private-network", f.host)
 }
 
 // checkFit returns an error if a machine cannot come into a rack. trust has the CAs of that rack; "" if it is new.
@@ -127,8 +157,8 @@ func checkFit(f *facts, trust string) error {
 	case f.system != "Linux":
 		return api.Errorf(api.CodeInvalid, "%s runs %s; a rack needs Linux, see docs/install.md", f.host, f.system)
 	case f.member() && !sameRack(f.trust, trust):
-		return api.Errorf(api.CodeConflict, "%s belongs to another rack; leave it out, or take it out of that rack and clean "+
-			"it, see docs/operate.md", f.host)
+		return api.Errorf(api.CodeConflict, "%s belongs to another rack; leave it out, or take it out of that rack with "+
+			"slipway nodes remove --clean, see docs/operate.md", f.host)
 	case !f.systemd:
 		return api.Errorf(api.CodeInvalid, "%s does not run systemd; install it by hand, see docs/install.md", f.host)
 	case f.skew.Abs() > skewMax:
@@ -225,8 +255,9 @@ func checkFlags(info api.RackInfo, rack fleet) string {
 	return flags
 }
 
-// judgeReport reads the output of slipwayd check --json. It returns the warnings, and an error if a check has failed.
-func judgeReport(of *facts, text string) (warnings []string, err error) {
+// judgeReport reads the output of slipwayd check --json. It returns the warnings, and an error if a check has failed
+// that is not accepted.
+func judgeReport(of *facts, text string, accepted []string) (warnings []string, err error) {
 	var report struct {
 		Findings []struct{ Check, Object, Status, Message, Fix string }
 	}
@@ -234,6 +265,7 @@ func judgeReport(of *facts, text string) (warnings []string, err error) {
 		return nil, fmt.Errorf("%s: slipwayd check gives no report; run it there to see why", of.host)
 	}
 	var failed []error
+	var names []string
 	for _, f := range report.Findings {
 		line := strings.TrimSpace(f.Check+" "+f.Object) + ": " + f.Message
 		if f.Fix != "" {
@@ -243,13 +275,16 @@ func judgeReport(of *facts, text string) (warnings []string, err error) {
 		case f.Check == "network" && of.node.ID != "": // a node has routes into the network of the processes
 		case f.Status == "warning" && f.Check != "limit": // of this login; the units set their own
 			warnings = append(warnings, line)
+		case f.Status == "failed" && slices.Contains(accepted, f.Check):
+			warnings = append(warnings, line)
 		case f.Status == "failed":
-			failed = append(failed, errors.New("  "+line))
+			failed, names = append(failed, errors.New("  "+line)), append(names, f.Check)
 		}
 	}
 	if len(failed) > 0 {
-		return warnings, api.Errorf(api.CodeConflict, "%s is not ready; fix this there, and type the command again:\n%w",
-			of.host, errors.Join(failed...))
+		return warnings, api.Errorf(api.CodeConflict, "%s is not ready; fix this there, and type the command again:\n%w\n"+
+			"If you know that the machine works all the same, add: --accept %s",
+			of.host, errors.Join(failed...), strings.Join(slices.Compact(names), ","))
 	}
 	return warnings, nil
 }

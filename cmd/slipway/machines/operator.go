@@ -31,7 +31,9 @@ type Operator struct {
 	options Options
 	ssh     *ssh
 	rack    *client.Client
-	checks  string // flags for slipwayd check that describe the rack
+	checks  string   // flags for slipwayd check that describe the rack
+	accept  []string // the checks that may fail
+	fetched string   // a directory with packages from the rack; "" for none
 }
 
 // With calls do with an operator, and ends its connections afterwards.
@@ -44,7 +46,9 @@ func With(s *shell.Shell, options Options, do func(*Operator) error) error {
 		return err
 	}
 	defer remote.close()
-	return do(&Operator{Shell: s, options: options, ssh: remote})
+	o := &Operator{Shell: s, options: options, ssh: remote}
+	defer func() { _ = os.RemoveAll(o.fetched) }() // nothing depends on it
+	return do(o)
 }
 
 const (

@@ -44,6 +44,9 @@ func findPackages(named string) ([]string, error) {
 	places := []string{named}
 	if named == "" {
 		self, err := os.Executable()
+		if err == nil {
+			self, err = filepath.EvalSymlinks(self)
+		}
 		if err != nil {
 			return nil, shell.Usage("find this program: %w; name the package with --package", err)
 		}
@@ -68,8 +71,8 @@ func findPackages(named string) ([]string, error) {
 			return found, nil
 		}
 	}
-	return nil, shell.Usage("there is no package of Slipway in %s; build the packages with: make release, and name their "+
-		"directory with --package", places[len(places)-1])
+	return nil, shell.Usage("there is no package of Slipway in %s; download a release, or build one with make release, "+
+		"and name its directory with --package", places[len(places)-1])
 }
 
 // choosePackage returns the package for a machine: a deb if it has apt, and otherwise a tar. A file whose name does not

@@ -234,7 +234,7 @@ func TestALoginKeepsThoseOfOtherRacks(t *testing.T) {
 
 func TestReports(t *testing.T) {
 	warnings, err := judgeReport(&facts{host: "a"}, `{"ready": false, "findings": [{"check": "clock", "status": "warning", "message": "off"},
-		{"check": "port", "object": "tcp/80", "status": "failed", "message": "in use by nginx", "fix": "stop it"}]}`)
+		{"check": "port", "object": "tcp/80", "status": "failed", "message": "in use by nginx", "fix": "stop it"}]}`, []string{"sync"})
 	says(t, "a failed check", err, "a is not ready; fix this there, and type the command again:\n  port tcp/80: in use by nginx; fix: stop it")
 	all := []newcomer{{facts: &facts{host: "a"}}, {facts: &facts{host: "b"}}}
 	if got := mergeWarnings(all, [][]string{warnings, {"clock: far off"}}); !slices.Equal(got, []string{"a and 1 more: clock: off"}) {
@@ -242,12 +242,16 @@ func TestReports(t *testing.T) {
 	}
 	const overlap = `{"findings": [{"check": "network", "status": "failed", "message": "overlaps"}]}`
 	f := &facts{host: "a"}
-	_, err = judgeReport(f, overlap)
+	_, err = judgeReport(f, overlap, nil)
 	says(t, "a network that is in use", err, "overlaps")
+	says(t, "the way around it", err, "add: --accept network")
+	if warnings, err := judgeReport(f, overlap, []string{"network"}); err != nil || len(warnings) != 1 {
+		t.Errorf("an accepted check: %q, %v", warnings, err)
+	}
 	f.node.ID = "n1"
-	_, err = judgeReport(f, overlap)
+	_, err = judgeReport(f, overlap, nil)
 	says(t, "the routes of a node", err, "")
-	_, err = judgeReport(f, "")
+	_, err = judgeReport(f, "", nil)
 	says(t, "no report", err, "gives no report")
 }
 

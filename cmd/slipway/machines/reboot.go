@@ -109,7 +109,7 @@ func (r *round) choose(ctx context.Context) (fleet, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.hosts, err = r.Reach.hosts(all); err != nil {
+	if r.hosts, err = r.hostsOf(ctx, r.Reach, all); err != nil {
 		return nil, err
 	}
 	named := map[string]bool{}

@@ -118,21 +118,10 @@ func stuck(plan api.DrainPlan) (ids []api.ProcessID, reasons []string) {
 
 // leaving says what a drain still has to take off a node; "" for nothing. With downtime, what is stuck does not count.
 func leaving(plan api.DrainPlan, downtime bool) string {
-	ids, reasons := stuck(plan)
-	if !downtime && len(reasons) > 0 {
+	if _, reasons := stuck(plan); !downtime && len(reasons) > 0 {
 		return reasons[0]
 	}
-	for _, m := range plan.Moves {
-		if !slices.Contains(ids, m.Process) {
-			return strings.TrimSuffix(fmt.Sprintf("%s/%s %s is still there: %s", m.App, m.Service, m.Process, m.Reason), ": ")
-		}
-	}
-	for _, v := range plan.Volumes {
-		if !v.Stays {
-			return strings.TrimSuffix(fmt.Sprintf("volume %s of %s is still there: %s", v.Volume, v.App, v.Reason), ": ")
-		}
-	}
-	return ""
+	return plan.Leaving()
 }
 
 // shortfalls returns what an app lacks, by service: ready copies, or standbys that could take over.

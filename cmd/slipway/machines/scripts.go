@@ -25,7 +25,7 @@ func (s script) String() string {
 const prelude = `
 set -eu
 export PATH="$PATH:/usr/sbin:/sbin" DEBIAN_FRONTEND=noninteractive
-cache=/var/cache/slipway data=/var/lib/slipway log=/var/log/slipway-ssh.log lock=/run/slipway-ssh.lock
+cache=/var/cache/slipway data=/var/lib/slipway log=/var/log/slipway-ssh.log lock=/run/slipway-ssh.lock added=/etc/slipway/added
 alone() {
 	exec 9>$lock
 	flock 9
@@ -52,6 +52,7 @@ ip -4 -o addr show 2>/dev/null | sed -n 's/.* inet \([0-9.]*\).*/@address \1/p'
 [ ! -d /run/systemd/system ] || echo "@systemd yes"
 ! command -v apt-get >/dev/null || echo "@apt yes"
 echo "@version $(slipwayd version 2>/dev/null)"
+echo "@dir $(readlink $data)"
 ls $cache 2>/dev/null | sed 's/^/@cached /'
 for role in server agent; do
 	dir=$data/machine
@@ -62,6 +63,22 @@ for role in server agent; do
 	sed -n "s/^SLIPWAY_/@$role-settings /p" /etc/slipway/$role.env 2>/dev/null || true
 	! systemctl is-active --quiet slipway-$role || echo "@active $role"
 done
+`}
+
+// planScript prints what apt would do for a package, whose file control is on standard input. It asks with an empty
+// package in a temporary directory. A machine whose lists are missing or old gets new ones there.
+var planScript = script{name: "plan", body: `
+tree=$(mktemp -d)
+trap 'rm -rf "$tree"' EXIT
+chmod 0755 "$tree"
+install -d -m 0755 "$tree/empty/DEBIAN" "$tree/lists/partial"
+cat >"$tree/empty/DEBIAN/control"
+dpkg-deb -b "$tree/empty" "$tree/empty.deb" >/dev/null
+ask() { LC_ALL=C apt-get "$@" -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= >"$tree/said" 2>&1 </dev/null; }
+simulate() { ask --simulate --allow-downgrades install "$tree/empty.deb" "$@"; }
+lists="Dir::State::Lists=$tree/lists"
+simulate || { ask update -o "$lists" || true; simulate -o "$lists"; } || { tail -n 15 "$tree/said" >&2; exit 1; }
+sed -n 's/^Inst \([^ ]*\) \[.*/@upgrade \1/p; s/^Inst \([^ ]*\) .*/@add \1/p; s/^Remv \([^ ]*\).*/@remove \1/p' "$tree/said"
 `}
 
 // sendScript stores standard input as $name. The file gets this name only if it is whole.
@@ -111,8 +128,33 @@ put() {
 }
 `
 
+// installScript installs the package for the first time, with the data in $dir if that is set. It notes the packages
+// and directories that are new, for uninstallScript.
 var installScript = script{name: "install", body: installFunction + `
-alone put --allow-downgrades </dev/null
+packages() { dpkg-query -W -f '${db:Status-Abbrev}${Package}\n' 2>/dev/null | sed -n 's/^.i.//p' | sort; }
+first() {
+	if [ -n "$dir" ] && [ "$(readlink $data)" != "$dir" ]; then
+		[ ! -e $data ] || rmdir $data || { echo "$data is in use; empty it, or leave out --dir"; exit 1; }
+		[ -z "$(ls -A "$dir" 2>/dev/null)" ] || { echo "$dir is not empty; name a new directory with --dir"; exit 1; }
+		install -d -m 0711 "$dir"
+		ln -s "$dir" $data
+	fi
+	install -d -m 0700 /etc/slipway
+	for new in /var/lib/containerd /opt/containerd /etc/cni /etc/cni/net.d "$HOME/.config" "$HOME/.config/slipway"; do
+		[ -e "$new" ] || echo "$new" >>$added
+	done
+	[ -e $added.before ] || packages >$added.before
+	put --allow-downgrades
+	packages | comm -13 $added.before - >>$added
+	rm $added.before
+}
+alone first </dev/null
+`}
+
+// reviveScript starts the services of a machine that has kept its data and its settings.
+var reviveScript = script{name: "revive", body: `
+[ ! -f $data/server/machine/machine.pem ] || systemctl enable --now --no-block slipway-server >&2
+[ ! -f $data/machine/machine.pem ] || systemctl enable --now --no-block slipway-agent >&2
 `}
 
 // upgradeScript installs a package, which restarts the services. If an earlier run has installed it, nothing else
@@ -138,7 +180,7 @@ slipwayd check --json $flags </dev/null | sed 's/^/@report /'
 `}
 
 var setupScript = script{name: "setup", body: `
-setup() { slipwayd setup --domain "$domain" --address "$address" --network "$network"; rm -rf $cache; }
+setup() { slipwayd setup --domain "$domain" $addresses --network "$network"; rm -rf $cache; }
 alone setup </dev/null
 `}
 

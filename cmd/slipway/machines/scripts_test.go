@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -55,17 +56,27 @@ func TestAnInstallationRemovesNoPackage(t *testing.T) {
 	control := "Package: slipway\nVersion: 1\nArchitecture: all\nMaintainer: nobody\nDescription: none\nDepends: " + depends + "\n"
 	if err := cmp.Or(err, os.MkdirAll(cache+"/files/DEBIAN", 0o755),
 		os.WriteFile(cache+"/files/DEBIAN/control", []byte(control), 0o644),
-		exec.Command("dpkg-deb", "--nocheck", "--build", cache+"/files", cache+"/slipway.deb").Run()); err != nil {
+		exec.Command("dpkg-deb", "--nocheck", "-Zgzip", "--build", cache+"/files", cache+"/slipway.deb").Run()); err != nil {
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct {
 		status, want string
 		refused      bool
+		plan         string
 	}{
-		"a bare machine": {"", "Inst containerd ", false},
-		"Docker Engine":  {docker("1.7.28-1"), "Inst slipway ", false},
-		"an old Docker":  {docker("1.4.3-1"), "apt would remove docker-ce containerd.io; upgrade or remove", true},
+		"a bare machine": {"", "Inst containerd ", false, "[containerd runc slipway] []"},
+		"Docker Engine":  {docker("1.7.28-1"), "Inst slipway ", false, "[slipway] []"},
+		"an old Docker": {docker("1.4.3-1"), "apt would remove docker-ce containerd.io; upgrade or remove", true,
+			"[containerd runc slipway] [docker-ce containerd.io]"},
 	} {
+		plan := exec.Command("sh", "-c", planScript.String())
+		plan.Env = append(os.Environ(), "APT_CONFIG="+simulatedApt(t, c.status))
+		plan.Stdin = strings.NewReader(readControl(cache + "/slipway.deb"))
+		said, err := plan.CombinedOutput()
+		a := parseAnswer(string(said))
+		if got := fmt.Sprint(slices.Sorted(slices.Values(a["add"])), a["remove"]); err != nil || got != c.plan {
+			t.Errorf("%s: the plan is %s, want %s: %v\n%s", name, got, c.plan, err, said)
+		}
 		sh := exec.Command("sh", "-euc", installFunction+"get")
 		sh.Env = append(os.Environ(), "LC_ALL=C", "cache="+cache, "name=slipway.deb", "APT_CONFIG="+simulatedApt(t, c.status))
 		out, err := sh.CombinedOutput()
@@ -73,4 +84,17 @@ func TestAnInstallationRemovesNoPackage(t *testing.T) {
 			t.Errorf("%s: %v, want %q:\n%s", name, err, c.want, said)
 		}
 	}
+}
+
+func FuzzControl(f *testing.F) {
+	f.Add([]byte("!<arch>\ncontrol.tar.gz  0           0     0     100644  3         `\nabc\n"))
+	path := filepath.Join(f.TempDir(), "slipway.deb")
+	f.Fuzz(func(t *testing.T, deb []byte) {
+		if err := os.WriteFile(path, deb, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if control := readControl(path); len(control) > 1<<20 {
+			t.Errorf("%d bytes", len(control))
+		}
+	})
 }

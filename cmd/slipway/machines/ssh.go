@@ -50,7 +50,8 @@ const asRoot = `sudo=; [ "$(id -u)" = 0 ] || { sudo="sudo -n"; LC_ALL=C $sudo tr
 // ssh runs scripts on hosts. It is safe for concurrent use.
 type ssh struct {
 	program string
-	config  string // the file for -F; "" for the user's own
+	config  string   // the file for -F; "" for the user's own
+	options []string // further ones
 	env     []string
 	sockets string // directory; "" if connections are not shared
 
@@ -96,7 +97,7 @@ func (s *ssh) command(ctx context.Context, args ...string) *exec.Cmd {
 	if s.sockets != "" {
 		first = append(first, "-o", "ControlMaster=auto", "-o", "ControlPersist=30", "-o", "ControlPath="+s.sockets+"/%C")
 	}
-	cmd := exec.CommandContext(ctx, s.program, slices.Concat(first, args)...)
+	cmd := exec.CommandContext(ctx, s.program, slices.Concat(first, s.options, args)...)
 	cmd.Env, cmd.WaitDelay = s.env, time.Second // a shared connection may keep the pipes open
 	return cmd
 }
@@ -147,7 +148,7 @@ func (s *ssh) run(ctx context.Context, host Host, what script, stdin io.Reader) 
 		return nil, ctx.Err()
 	}
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		return nil, explain(host, r.hostname, what.name, exit.ExitCode(), stderr.String())
+		return nil, explain(host, r.hostname, what.name, exit.ExitCode(), s.proxySaid(r.hostname)+stderr.String())
 	}
 	if err != nil && !errors.Is(err, exec.ErrWaitDelay) {
 		return nil, fmt.Errorf("%s: %s: %w", host, what.name, err)
@@ -157,6 +158,7 @@ func (s *ssh) run(ctx context.Context, host Host, what script, stdin io.Reader) 
 
 var (
 	silence = pattern.New(`(?m)^(ssh: connect to host|Connection timed out during banner).*$`)
+	fromAWS = pattern.New(`(?m)^(An error occurred|SessionManagerPlugin is not found|Unable to locate credentials).*$`)
 	forget  = pattern.New(`ssh-keygen -f .*`)
 )
 
@@ -174,6 +176,9 @@ func explain(host Host, hostname, step string, code int, stderr string) error {
 	case code != exitSSH && code >= 0:
 		return fmt.Errorf("%s: step %q failed; fix the cause, and type the command again:\n%s", host, step,
 			strings.TrimRight(stderr, "\n"))
+	case fromAWS.MatchString(stderr):
+		return api.Errorf(api.CodeUnavailable, "%s: AWS opens no session (%s); check your rights, see docs/install-aws.md", host,
+			fromAWS.FindString(stderr))
 	case has("HOST IDENTIFICATION HAS CHANGED"):
 		return api.Errorf(api.CodeDenied, "%s: its host key has changed, so it may be another machine; only if you have "+
 			"reinstalled it, forget the old key: %s", host, cmp.Or(forget.FindString(stderr), "ssh-keygen -R "+hostname))

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
+	"slipway/api"
 	"slipway/cmd/slipway/shell"
 )
 
@@ -18,15 +20,16 @@ func (o *Operator) Upgrade(ctx context.Context, reach Reach, backUp func() error
 	if err != nil {
 		return err
 	}
-	hosts, err := reach.hosts(all)
+	hosts, err := o.hostsOf(ctx, reach, all)
 	if err != nil {
 		return err
 	}
-	parcels, version, err := o.stage(ctx, all, hosts)
-	if err != nil || len(parcels) == 0 {
-		return err
+	staged, err := o.stage(ctx, all, hosts)
+	parcels, version := staged.due, staged.version
+	if err == nil && len(parcels) > 0 {
+		err = backUp()
 	}
-	if err := backUp(); err != nil {
+	if err != nil {
 		return err
 	}
 	for {
@@ -35,6 +38,9 @@ func (o *Operator) Upgrade(ctx context.Context, reach Reach, backUp func() error
 		}
 		m, ok := all.nextUpgrade(parcels, version)
 		if !ok {
+			if leader, err := leaderOf(all); err == nil && leader.Version == version {
+				o.keep(ctx, staged.all)
+			}
 			return nil
 		}
 		if err := all.mayStop(m); err != nil {
@@ -47,54 +53,60 @@ func (o *Operator) Upgrade(ctx context.Context, reach Reach, backUp func() error
 	}
 }
 
-// stage checks the machines, and sends the package to those that need it. It returns their packages by ID, and the
-// version. It restarts nothing.
-func (o *Operator) stage(ctx context.Context, all fleet, hosts map[string]Host) (map[string]parcel, string, error) {
+// staged has the packages of an upgrade: for all machines, and by ID for those that need theirs.
+type staged struct {
+	version string
+	all     []parcel
+	due     map[string]parcel
+}
+
+// stage checks the machines, and sends the package to those that need it. It restarts nothing.
+func (o *Operator) stage(ctx context.Context, all fleet, hosts map[string]Host) (s staged, err error) {
 	some := slices.DeleteFunc(slices.Clone(all), func(m member) bool { return hosts[m.id()] == "" })
 	if len(some) == 0 {
-		return nil, "", shell.Usage("--skip leaves no machine")
+		return s, shell.Usage("--skip leaves no machine")
 	}
 	found, err := o.visit(ctx, some, hosts)
-	if err != nil {
-		return nil, "", err
-	}
-	parcels, err := o.parcels(found)
-	if err != nil {
-		return nil, "", err
-	}
-	version, err := o.deliver(ctx, parcels[:1]) // only the package knows its version, and it has to run for that
 	if err == nil {
-		err = all.checkVersion(version)
+		s.all, err = o.parcels(found)
 	}
-	if err == nil && !some[0].awaitsUpgrade(version) {
+	if err == nil {
+		s.version, err = o.deliver(ctx, s.all[:1]) // only the package knows its version, and it has to run for that
+	}
+	if err == nil {
+		err = all.checkVersion(s.version)
+	}
+	if err == nil && !some[0].awaitsUpgrade(s.version) {
 		_, err = o.ssh.run(ctx, found[0].host, cleanScript, nil)
 	}
 	if err != nil {
-		return nil, "", err
+		return s, err
 	}
-	due, others := map[string]parcel{}, []parcel(nil)
+	s.due = map[string]parcel{}
+	var others []parcel
 	for i, m := range some {
-		if !m.awaitsUpgrade(version) {
+		if !m.awaitsUpgrade(s.version) {
 			o.Say("%s runs this version already.", shell.OneLine(m.name()))
 			continue
 		}
-		due[m.id()] = parcels[i]
+		s.due[m.id()] = s.all[i]
 		if i > 0 {
-			others = append(others, parcels[i])
+			others = append(others, s.all[i])
 		}
 	}
 	if len(others) == 0 {
-		return due, version, nil
+		return s, nil
 	}
 	same, err := o.deliver(ctx, others)
-	if err == nil && same != version {
-		err = mixed(version, same)
+	if err == nil && same != s.version {
+		err = mixed(s.version, same)
 	}
-	return due, version, err
+	return s, err
 }
 
 func (o *Operator) upgradeOne(ctx context.Context, m member, p parcel, version string) error {
-	began := o.Now()
+	began, before := o.Now(), o.copiesOn(ctx, m)
+	defer func() { o.nameLost(ctx, m, before) }()
 	return o.Step(shell.OneLine("Upgrading "+m.name()), func() (string, error) {
 		_, err := o.ssh.run(ctx, p.to.host, upgradeScript.with("name", p.remoteName()).with("version", version), nil)
 		if err != nil {
@@ -110,4 +122,34 @@ func (o *Operator) upgradeOne(ctx context.Context, m member, p parcel, version s
 			fmt.Sprintf("%s (%s) does not work with version %s", m.name(), p.to.host, version),
 			"the upgrade stops here; repair the machine and type the command again, or go back, see docs/upgrade.md"))
 	})
+}
+
+// copiesOn returns the ready copies of services on a machine; none if the rack does not say.
+func (o *Operator) copiesOn(ctx context.Context, m member) []api.ProcessInfo {
+	if m.node == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, reachMax)
+	defer cancel()
+	info, _ := o.rack.Node(ctx, m.id())
+	return slices.DeleteFunc(info.Processes, func(p api.ProcessInfo) bool { return p.Kind != api.KindService || !p.Ready })
+}
+
+// nameLost names the copies that a machine has had before its upgrade, if the rack has given its node up meanwhile.
+func (o *Operator) nameLost(ctx context.Context, m member, before []api.ProcessInfo) {
+	if len(before) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, reachMax)
+	defer cancel()
+	if now, err := o.rack.Node(ctx, m.id()); err != nil || now.Node.Since.Equal(m.node.Since) {
+		return
+	}
+	var names []string
+	for _, p := range before {
+		names = append(names, fmt.Sprintf("%s/%s", p.App, p.Service))
+	}
+	slices.Sort(names)
+	o.Say("WARNING: %s was away for too long, so the rack has restarted %s", shell.OneLine(m.name()),
+		strings.Join(slices.Compact(names), ", "))
 }

@@ -64,6 +64,7 @@ func (s *Stack) plan(ctx context.Context, set *Settings, st status) (l layout, a
 	} else if l.Zones, err = s.zones(ctx, set); err != nil {
 		return l, "", err
 	}
+	l.NodeImage = cmp.Or(set.Image, "resolve:ssm:"+newestImage(arch))
 	l.AMI, err = s.image(ctx, set, arch)
 	return l, arch, err
 }

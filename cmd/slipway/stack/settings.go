@@ -138,15 +138,19 @@ func (s *Stack) zones(ctx context.Context, set *Settings) ([]string, error) {
 	return zones[:min(len(zones), zonesMax)], nil
 }
 
-// image returns the AMI of the machines. The template has its ID, so that AWS never replaces a server for a newer one.
+// newestImage returns the parameter in which Canonical names its newest AMI.
+func newestImage(arch string) string {
+	return "/aws/service/canonical/ubuntu/server/24.04/stable/current/" + arch + "/hvm/ebs-gp3/ami-id"
+}
+
+// image returns the AMI of the servers. The template has its ID, so that AWS never replaces a server for a newer one.
 func (s *Stack) image(ctx context.Context, set *Settings, arch string) (string, error) {
 	if set.Image != "" {
 		return set.Image, nil
 	}
 	var out struct{ Parameter struct{ Value string } }
-	name := "/aws/service/canonical/ubuntu/server/24.04/stable/current/" + arch + "/hvm/ebs-gp3/ami-id"
 	_, err := s.aws.Do(ctx, awsjson.Call{Service: "ssm", Action: "AmazonSSM.GetParameter",
-		In: map[string]string{"Name": name}, Out: &out})
+		In: map[string]string{"Name": newestImage(arch)}, Out: &out})
 	if err = s.explain("ssm:GetParameter", err); refusedAs(err, "ParameterNotFound") {
 		err = api.Errorf(api.CodeNotFound, "AWS names no image of Ubuntu 24.04 in %s; name one with --image", s.Region)
 	}

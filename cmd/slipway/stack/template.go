@@ -26,7 +26,8 @@ type layout struct {
 	*Settings
 	stack *Stack
 	Zones []string
-	AMI   string
+	// AMI is that of the servers. NodeImage leads to the newest one, unless the user has chosen one.
+	AMI, NodeImage string
 }
 
 // subnet is the part of the network in one zone, and server a machine with a fixed address. Both count from 1.

@@ -88,7 +88,7 @@ Resources:
         KeyName: "{{$.SSHKey}}"
 {{- end}}
 {{- if eq . "Node"}}
-        ImageId: {{$.AMI}}
+        ImageId: "{{$.NodeImage}}"
         InstanceType: {{$.NodeType}}
         BlockDeviceMappings: {{template "disk"}}
         SecurityGroupIds: [{Ref: RackGroup}, {Ref: NodeGroup}]

@@ -1,0 +1,49 @@
+package packaging
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"testing"
+
+	"slipway/e2e/need"
+)
+
+// TestTheInstallScript gets a release from a web server, and nothing of one that is damaged.
+func TestTheInstallScript(t *testing.T) {
+	need.Program(t, "curl")
+	served := t.TempDir() + "/release"
+	web := httptest.NewServer(http.FileServer(http.Dir(served)))
+	defer web.Close()
+	if err := os.Symlink(release(t, "v1.2.3", "export RELEASE_URL="+web.URL), served); err != nil {
+		t.Fatal(err)
+	}
+	home := t.TempDir()
+	get := func(args string) (string, error) {
+		return command(t.Context(), "sh", "-c", `curl -fsS "$1/install.sh" | HOME=$2 PREFIX= sh -s -- `+args, "sh", web.URL, home)
+	}
+	has := func() string {
+		return mustRun(t, "sh", "-c", `cd "$1/.local"; bin/slipway; ls share share/slipway/release | xargs`, "sh", home)
+	}
+	if said, err := get("--cli-only"); err != nil || strings.Contains(has(), ".deb") {
+		t.Fatalf("%v: %s", err, said)
+	}
+	if said, err := get(""); err != nil || !strings.Contains(said, "export PATH=") {
+		t.Fatalf("%v: %s", err, said)
+	}
+	before := has()
+	if !strings.HasPrefix(before, "slipway v1.2.3 linux/") || !strings.Contains(before, "slipway_1.2.3_arm64.deb") {
+		t.Errorf("it has installed %s", before)
+	}
+	mustRun(t, "sh", "-c", `echo more >>"$1/slipway_1.2.3_arm64.deb"`, "sh", served)
+	if said, err := get(""); err == nil || !strings.Contains(said, "slipway_1.2.3_arm64.deb has another checksum") {
+		t.Errorf("a damaged file: %v: %s", err, said)
+	}
+	if said, err := get(web.URL + "/nothing"); err == nil || !strings.Contains(said, "SHA256SUMS was not downloaded") {
+		t.Errorf("a wrong URL: %v: %s", err, said)
+	}
+	if after := has(); after != before {
+		t.Errorf("failures have changed it to %s", after)
+	}
+}
