@@ -119,7 +119,7 @@ func TestVolumesLeaveTheirNode(t *testing.T) {
 	end := r.addNotes(third)
 
 	r.mentions(slip("nodes drain --yes "+first.Name()), "postgres database of ledger has moved", "paused for",
-		"volume data of ledger/notes has moved", "to remove it, stop its agent")
+		"volume data of ledger/notes has moved", "to remove it: slipway nodes remove")
 	r.writes()
 	r.refusedOnlyIn(r.volume("database").Move)
 	rows := r.acknowledged()

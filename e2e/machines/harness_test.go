@@ -234,7 +234,7 @@ func (b *box) obeyReboots() {
 func (l *lab) slipway(args ...string) (string, int) {
 	l.t.Helper()
 	line := strings.Join(args, " ")
-	if regexp.MustCompile(`^(rack (install|upgrade --package)|nodes (add|reboot))`).MatchString(line) {
+	if regexp.MustCompile(`^(rack (install|uninstall|upgrade --package)|nodes (add|reboot|remove))`).MatchString(line) {
 		args = append(slices.Clone(args), "--ssh-config", l.path("ssh_config"))
 	}
 	cmd := exec.Command(filepath.Join(l.bin, "slipway"), args...)

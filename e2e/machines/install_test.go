@@ -112,7 +112,7 @@ func TestInterruptionsAndFailures(t *testing.T) {
 	l.must(install(tar, other.root())...)
 	l.fails([]string{"nodes", "reboot", "--all"}, "add --yes")
 
-	l.persist("access check install join probe send setup unpack", append(install(deb, a.root(), b.root()), "--network", "172.20.0.0/14")...)
+	l.persist("access check install join plan probe send setup unpack", append(install(deb, a.root(), b.root()), "--network", "172.20.0.0/14")...)
 	l.isWhole(1, 2, "dev")
 	if contexts := l.must("context"); !strings.Contains(contexts, other.Addr().String()) {
 		t.Error("the login of the first rack is lost")
@@ -128,7 +128,7 @@ func TestInterruptionsAndFailures(t *testing.T) {
 	}
 	sick := l.deb("../..", "v0.3.1", l.path("sick"))
 	l.fails([]string{"nodes", "add", c.root(), "--package", sick}, "the package has version v0.3.1, and the rack runs dev")
-	l.persist("check install join probe send unpack", "nodes", "add", b.root(), c.root(), "--server", "--package", deb)
+	l.persist("check install join plan probe send unpack", "nodes", "add", b.root(), c.root(), "--server", "--package", deb)
 	l.isWhole(3, 3, "dev")
 
 	boot := b.bootID()

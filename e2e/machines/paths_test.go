@@ -3,12 +3,14 @@ package machines
 import (
 	"fmt"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
 	"slipway/api"
 	"slipway/e2e/await"
 	"slipway/e2e/need"
+	"slipway/e2e/rig"
 )
 
 // TestNodesThatDoNotReachEachOther: the provider passes no addresses of processes, and has closed the port of the
@@ -45,8 +47,15 @@ func TestNodesThatDoNotReachEachOther(t *testing.T) {
 	drop("udp dport 1")
 	says(`^\[\]$`)
 	l.must(add...)
+	l.deploy("hello", 3)
 	drop("udp dport 4789 meta length > 1400")
 	says(`packets of 1500 bytes from h2 \S+ to h1 \S+ are lost`)
+	for range 30 { // a request of this size to the copy on the second node would be lost
+		body, err := get(t.Context(), rig.HTTP(c.Addr().String()), "https://web.hello."+domain+"/"+strings.Repeat("x", 4000))
+		if err != nil {
+			t.Fatalf("the router has not avoided the copies that it does not reach: %.200v %.80s", err, body)
+		}
+	}
 
 	l.check(a.PowerOff())
 	l.must("apps")

@@ -50,6 +50,11 @@ func systemctl(args []string) error {
 			failed = errors.Join(failed, os.WriteFile(u.enabled(), nil, 0o644), u.start())
 		case verb == "stop":
 			u.stop()
+		case verb == "disable":
+			os.Remove(u.enabled())
+			u.stop()
+		case verb == "start":
+			failed = errors.Join(failed, u.start())
 		case verb == "try-restart" && disabled == nil, verb == "boot" && disabled == nil:
 			u.stop()
 			failed = errors.Join(failed, u.start())
@@ -77,6 +82,10 @@ func (u unit) pid() int {
 func (u unit) stop() {
 	os.Remove(u.file("ready"))
 	if pid := u.pid(); pid != 0 {
+		text, _ := os.ReadFile("/lib/systemd/system/" + string(u) + ".service")
+		if found := regexp.MustCompile(`(?m)^ExecStop=-(.*)$`).FindSubmatch(text); found != nil {
+			exec.Command("sh", "-c", "SERVICE_RESULT=success "+string(found[1])).Run()
+		}
 		syscall.Kill(pid, syscall.SIGTERM)
 		for syscall.Kill(pid, 0) == nil {
 			time.Sleep(20 * time.Millisecond) // polls

@@ -24,7 +24,11 @@ func TestHost(t *testing.T) {
 	dir := filepath.Join(need.Repository(t), ".vm")
 	old, now := pack(t, "v0.0.1"), pack(t, "v0.0.2")
 	for _, suite := range []string{"bookworm", "trixie"} {
-		t.Run(suite, func(t *testing.T) { host(t, boot(t, dir, suite), old, now) })
+		t.Run(suite, func(t *testing.T) {
+			m := newMachine(t, dir, suite, "vm", "10.0.2.15", t.TempDir())
+			boot(t, m)
+			host(t, m, old, now)
+		})
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,57 +15,96 @@ import (
 	"slipway/e2e/programs"
 )
 
-// machine is a virtual machine with a release of Debian. Its disk is kept between runs.
+// machine is a virtual machine with a release of Debian, and the computer of its operator.
 type machine struct {
-	dir, suite string
-	api        int    // the port here that leads to its API
-	home       string // for the files of its operator
+	name, dir, suite string
+	home             string   // for the files of its operator
+	env              []string // more for vm.sh
+	api, https       int      // the ports here that lead to it
 }
 
-// boot starts the machine with a fresh disk, and stops it at the end of the test.
-func boot(t *testing.T, dir, suite string) machine {
+// newMachine prepares a machine whose API and router are at an address. The disk of a release is kept between runs.
+func newMachine(t *testing.T, disks, suite, name, addr, home string) machine {
 	t.Helper()
-	free, err := ports.Free(1)
+	free, err := ports.Free(2)
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := machine{filepath.Join(dir, suite), suite, free[0], t.TempDir()}
+	m := machine{name: name, dir: filepath.Join(disks, suite), suite: suite, home: home, api: free[0], https: free[1]}
 	if _, err := os.Stat(filepath.Join(m.dir, "disk.raw")); err != nil {
 		m.script(t, "build")
 	}
-	t.Cleanup(func() {
-		if out, err := m.command(context.Background(), "stop"); err != nil {
-			t.Errorf("stop the machine: %v: %s", err, out)
+	own := t.TempDir()
+	for _, file := range []string{"disk.raw", "vmlinuz", "key"} {
+		if err := os.Symlink(filepath.Join(m.dir, file), filepath.Join(own, file)); err != nil {
+			t.Fatal(err)
 		}
-	})
-	m.script(t, "start")
-	port, err := os.ReadFile(filepath.Join(m.dir, "port"))
-	if err == nil {
-		err = os.WriteFile(filepath.Join(m.home, "ssh_config"), fmt.Appendf(nil, "HostName 127.0.0.1\nPort %sIdentityFile %s/key\n"+
-			"IdentitiesOnly yes\nUserKnownHostsFile %s/known_hosts\n", port, m.dir, m.home), 0o600)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	m.dir, m.env = own, []string{fmt.Sprintf("VM_FORWARD=%d-%s:7420 %d-%[2]s:443", m.api, addr, m.https)}
 	return m
 }
 
-// operate runs the CLI that is beside a package, outside the machine, with a command that works over SSH.
-func (m machine) operate(t *testing.T, deb string, args ...string) {
+// boot starts machines side by side, and stops them at the end of the test.
+func boot(t *testing.T, all ...machine) {
 	t.Helper()
-	began := time.Now()
-	cmd := exec.CommandContext(t.Context(), filepath.Join(filepath.Dir(deb), "slipway"),
-		append(args, "--ssh-config", "ssh_config", "--timeout", "20m")...)
-	cmd.Dir, cmd.Env, cmd.Stdin = m.home, programs.Env(filepath.Join(m.home, "cli.json")), strings.NewReader("the passphrase of the backup")
-	out, err := cmd.CombinedOutput()
-	if t.Logf("%5.1f s: slipway %s\n%s", time.Since(began).Seconds(), strings.Join(args, " "), out); err != nil {
+	started := make(chan error)
+	for _, m := range all {
+		t.Cleanup(func() {
+			if t.Failed() {
+				log, _ := m.command(context.Background(), "run", "journalctl -n 30 -o cat -u 'slipway-*'")
+				t.Logf("== %s\n%s", m.name, log)
+			}
+			if out, err := m.command(context.Background(), "stop"); err != nil {
+				t.Errorf("stop %s: %v: %s", m.name, err, out)
+			}
+		})
+		go func() {
+			out, err := m.command(t.Context(), "start")
+			if err != nil {
+				err = fmt.Errorf("start %s: %w\n%s", m.name, err, out)
+			}
+			started <- err
+		}()
+	}
+	var config []byte
+	for range all {
+		if err := <-started; err != nil {
+			t.Error(err)
+		}
+	}
+	for _, m := range all {
+		port, _ := os.ReadFile(filepath.Join(m.dir, "port")) // it has one unless the test has failed
+		config = fmt.Appendf(config, "Host %s\nHostName 127.0.0.1\nPort %sIdentityFile %s/key\nIdentitiesOnly yes\n"+
+			"UserKnownHostsFile %s/known_hosts\n", m.name, port, m.dir, m.home)
+	}
+	if err := os.WriteFile(filepath.Join(all[0].home, "ssh_config"), config, 0o600); err != nil || t.Failed() {
 		t.Fatal(err)
 	}
+}
+
+// operate runs the CLI that is beside a package, outside the machine, with a command that works over SSH.
+func (m machine) operate(t *testing.T, deb string, args ...string) string {
+	t.Helper()
+	return m.outside(t, filepath.Join(filepath.Dir(deb), "slipway"), append(args, "--ssh-config", "ssh_config", "--timeout", "20m")...)
+}
+
+// outside runs a program on the operator's computer.
+func (m machine) outside(t *testing.T, program string, args ...string) string {
+	t.Helper()
+	began := time.Now()
+	cmd := exec.CommandContext(t.Context(), program, args...)
+	cmd.Dir, cmd.Env, cmd.Stdin = m.home, programs.Env(filepath.Join(m.home, "cli.json")), strings.NewReader("the passphrase of the backup")
+	cmd.Env = append(cmd.Env, "PATH="+filepath.Dir(program)+":"+os.Getenv("PATH"))
+	out, err := cmd.CombinedOutput()
+	if t.Logf("%5.1f s: %s %s\n%s", time.Since(began).Seconds(), filepath.Base(program), strings.Join(args, " "), out); err != nil {
+		t.Fatal(err)
+	}
+	return strings.TrimSpace(string(out))
 }
 
 func (m machine) command(ctx context.Context, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, "./vm.sh", args...)
-	cmd.Env = append(os.Environ(), "VM_DIR="+m.dir, "VM_SUITE="+m.suite, fmt.Sprint("VM_API=", m.api))
+	cmd.Env = slices.Concat(os.Environ(), m.env, []string{"VM_DIR=" + m.dir, "VM_SUITE=" + m.suite})
 	out, err := cmd.CombinedOutput()
 	return strings.TrimSpace(string(out)), err
 }
