@@ -74,6 +74,7 @@ func sample(path string) (string, url.Values) {
 	input, _ := url.ParseQuery(typed) // a mistake shows as a form that is refused
 	address := strings.NewReplacer("{$}", "", "{app}", "shop", "{node}", "n1", "{process}", "pqckiqeowoa",
 		"proposals/{id}", "proposals/P1", "{resource}", "database", "{page}", "first-app.md",
+		"{file}", "slipway-windows-amd64.exe",
 		"deployments/{id}", "deployments/D12", "builds/{id}", "builds/B15", "releases/{id}", "releases/R13").Replace(path)
 	return strings.TrimSuffix(address+"?"+query, "?"), input
 }
