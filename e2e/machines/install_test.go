@@ -100,6 +100,14 @@ func TestBadMachines(t *testing.T) {
 	}
 }
 
+// editedSettings installs a package and edits its settings. The next version, in /var/log, has other ones.
+const editedSettings = `set -e; cd /var/log; mkdir -p p/DEBIAN p/etc; echo /etc/p.conf >p/DEBIAN/conffiles
+for v in 1 2; do
+	printf 'Package: pkg\nVersion: %s\nArchitecture: all\nMaintainer: nobody\nDescription: none\n' $v >p/DEBIAN/control
+	echo $v >p/etc/p.conf; dpkg-deb -b p new.deb
+	[ $v = 2 ] || { dpkg -i new.deb; echo edited >/etc/p.conf; }
+done`
+
 // TestInterruptionsAndFailures: a rack is installed although the connection breaks in each step. Then come a machine of
 // another rack, a reboot that does not end, and a version that does not start.
 func TestInterruptionsAndFailures(t *testing.T) {
@@ -138,6 +146,8 @@ func TestInterruptionsAndFailures(t *testing.T) {
 	}
 	reboot := []string{"nodes", "reboot", "h1", "h2", "--yes", "--grace", "0s", "--run", "echo once >>/var/log/patched"}
 	b.run("touch /var/log/hang")
+	c.run(editedSettings)
+	reboot[len(reboot)-1] += "; [ ! -e /var/log/new.deb ] || dpkg -i /var/log/new.deb"
 	boot = c.bootID()
 	l.fails(append(reboot, "--timeout", "20s"), "h1 ("+b.root()+") is not back from its reboot", "look at its console")
 	l.fails([]string{"nodes", "reboot", "h2", "--yes"}, "without h2, the servers would lose their majority", "no answer from h1")

@@ -24,7 +24,7 @@ func (s CLI) rebootCommand() *cobra.Command {
 			"spreads the copies of services again. It stops at the first failure, and never takes away the majority of\n" +
 			"three or more servers. After an interruption, type the same command again within a day: it continues, and\n" +
 			"may run your command once more on the machine where it stopped.",
-		Example: "  slipway nodes reboot --all --run 'apt-get update && apt-get -y -o Dpkg::Options::=--force-confold upgrade'\n" +
+		Example: "  slipway nodes reboot --all --run 'apt-get update && apt-get -y upgrade'\n" +
 			"  slipway nodes reboot n3 --yes",
 		Run: func(ctx context.Context, args []string) error {
 			if all == (len(args) > 0) {

@@ -27,7 +27,7 @@ func (s CLI) removeNodeCommand() *cobra.Command {
 			"directory first.\n\n" +
 			"With --clean, its server leaves the rack too, and Slipway is taken off the machine over SSH. Its data\n" +
 			"move to /var/lib/slipway/removed-TIME, so it can join again.",
-		Example: "  slipway nodes remove n3\n  slipway nodes drain n3 && slipway nodes remove n3 --clean",
+		Example: "  slipway nodes remove n3\n  slipway nodes remove n3 --clean",
 		Run: func(ctx context.Context, args []string) error {
 			remove := func() error { return s.removeNode(ctx, args[0], yes) }
 			var err error

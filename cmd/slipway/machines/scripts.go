@@ -196,8 +196,10 @@ join() { slipwayd join $flags; rm -rf $cache; }
 alone join
 `}
 
-// runScript runs the user's command, which is in the file $name.
+// runScript runs the user's command, which is in the file $name. Nobody could answer a question of dpkg about
+// edited settings, so those stay. The other two words are the defaults of dpkg.
 var runScript = script{name: "run", body: `
+export DPKG_FORCE=confold,downgrade,security-mac
 run() { command=$(cat "$cache/$name"); rm "$cache/$name"; sh -c "$command"; }
 alone run </dev/null
 `}
