@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"runtime"
 	"syscall"
 	"testing"
@@ -32,7 +33,7 @@ func Alone(m *testing.M) int {
 	return code
 }
 
-// runAlone runs this program again, in a new network namespace.
+// runAlone runs this program again, in a new network namespace. It passes interrupts on, which end a fuzzer.
 func runAlone() (code int, err error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -46,7 +47,17 @@ func runAlone() (code int, err error) {
 	cmd.Env = append(os.Environ(), aloneVar+"=1")
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := cmd.Run(); cmd.ProcessState == nil {
+	interrupts := make(chan os.Signal, 1)
+	signal.Notify(interrupts, os.Interrupt)
+	if err := cmd.Start(); err != nil {
+		return 0, fmt.Errorf("hosts: run tests: %w", err)
+	}
+	go func() {
+		for interrupt := range interrupts {
+			_ = cmd.Process.Signal(interrupt) // it may have ended
+		}
+	}()
+	if err := cmd.Wait(); cmd.ProcessState == nil {
 		return 0, fmt.Errorf("hosts: run tests: %w", err)
 	}
 	return cmd.ProcessState.ExitCode(), nil
