@@ -73,11 +73,12 @@ func databaseOutlivesDeploys(t *testing.T, r *rack) {
 	}, "ps", "--all", "-a", app)
 }
 
-// copyOf returns the copy of a service that has one.
+// copyOf returns the copy of a service that has one. The one-off that tries a backup has the same service, and may
+// still stop after the backup is proved.
 func (r *rack) copyOf(app string, service api.ServiceName) (one api.ProcessInfo) {
 	r.T.Helper()
 	for _, p := range r.live(app) {
-		if p.Service == service {
+		if p.Service == service && p.Kind == api.KindService {
 			one = p
 		}
 	}
