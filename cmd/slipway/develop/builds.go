@@ -151,7 +151,11 @@ func (s *session) buildAndPromote(ctx context.Context, b *build, noCache bool) e
 	if err != nil {
 		return err
 	}
-	s.released <- released{b, made.ID}
+	select {
+	case s.released <- released{b, made.ID}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 	return d.AfterBuild(ctx, s.rack, s.app, made, commands.PromoteFlags{Wait: true})
 }
 

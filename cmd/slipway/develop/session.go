@@ -42,10 +42,10 @@ type session struct {
 	touched   map[api.ServiceName]bool // whose processes got files
 
 	building bool
-	live     bool   // a build was deployed
-	failed   bool   // the last one was not, so that any change is a reason for another
-	again    string // the file because of which another build is needed after the one in progress
-	released chan released
+	live     bool          // a build was deployed
+	failed   bool          // the last one was not, so that any change is a reason for another
+	again    string        // the file because of which another build is needed after the one in progress
+	released chan released // without a buffer, so that it comes before built
 	built    chan error
 
 	problem error     // why not everything is in step; nil if it is
@@ -61,7 +61,7 @@ func newSession(s *shell.Shell, rack *client.Client, p *presence, f startFlags) 
 		Shell: &own, rack: rack, app: p.app, present: p, flags: f, screen: screen, pause: settle,
 		followers: map[api.ProcessID]*follower{}, touched: map[api.ServiceName]bool{},
 		forwarded: map[port]bool{}, told: map[string]bool{}, releases: map[api.ReleaseID]api.BuildID{},
-		released: make(chan released, 1), built: make(chan error, 1),
+		released: make(chan released), built: make(chan error, 1),
 	}
 }
 
