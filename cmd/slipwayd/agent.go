@@ -1,33 +1,25 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"net"
-	"net/http"
 	"os"
-	"syscall"
 	"time"
 
-	"github.com/containerd/containerd/v2/core/remotes/docker"
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/sys/unix"
 
 	"slipway/agent"
 	"slipway/agent/build"
 	"slipway/agent/network"
 	"slipway/agent/router"
 	"slipway/api"
-	"slipway/api/machine"
 	"slipway/cmd/slipwayd/daemon"
 	"slipway/internal/history"
-	"slipway/runtime/containerd"
 )
 
 // agentFlags are the flags of an agent.
@@ -162,27 +154,7 @@ func runAgent(ctx context.Context, p paths, f agentFlags, j joinFlags, log *slog
 func runNode(
 	ctx context.Context, m *member, p paths, f agentFlags, j joinFlags, cloud *cloud, log *slog.Logger,
 ) error {
-	oci, err := containerd.ChooseRuntime(ctx, f.runtime)
-	if err != nil {
-		return err
-	}
-	log.Info("runtime chosen", "program", cmp.Or(oci, "runc"))
-	socket, own, err := ensureContainerd(ctx, p, f.containerd, log)
-	if err != nil {
-		return err
-	}
-	logger, err := daemon.Sliplog()
-	if err != nil {
-		return err
-	}
-	profile, err := containerd.LoadAppArmor()
-	if err != nil {
-		log.Warn("containers get no profile of AppArmor", "err", err)
-	}
-	engine, err := containerd.New(ctx, containerd.Config{
-		Socket: socket, Namespace: p.namespace(), Dir: p.run("containers"), Sliplog: logger, Cgroup: p.namespace(),
-		Runtime: oci, Init: daemon.InitProgram(), Hosts: rackHosts(m.dir), AppArmor: profile, Log: log,
-	})
+	engine, err := openEngine(ctx, p, f, m.dir, log)
 	if err != nil {
 		return err
 	}
@@ -200,11 +172,11 @@ func runNode(
 	node, err := agent.OpenNode(ctx, agent.Options{
 		Dir: p.data("node"), Run: p.run("net"), Addr: f.addr, Direct: network.Direct(f.direct), Rack: m.rack.Name,
 		Cluster: m.identity.Name().Cluster, ID: api.NodeID(m.identity.Name().ID), Version: version,
-		Server: m.conn, Servers: m.setServers, Runtime: engine, Ingress: routing, NamesFile: p.namesFile(),
+		Server: m.conn, Servers: m.setServers, Runtime: engine.Engine, Ingress: routing, NamesFile: p.namesFile(),
 		Privileged: f.privileged, Devices: f.devices, Ending: cloud.ending,
-		UserNamespaces: hasUserNamespaces(ctx, engine, p, log),
+		UserNamespaces: hasUserNamespaces(ctx, engine.Engine, p, log),
 		Attributes:     f.edge.describe(cloud.attributes),
-		Layers:         engine, Metrics: registry, Log: log, LinkLocal: f.linkLocal, Router: routerAt(f.host, j),
+		Layers:         engine.Engine, Metrics: registry, Log: log, LinkLocal: f.linkLocal, Router: routerAt(f.host, j),
 		WireGuard:   network.WireGuard{Addr: tunnel, Process: wireGuardProcess{p}},
 		RouterCalls: proxy.TakeCalls,
 		Attaching: func() {
@@ -216,7 +188,7 @@ func runNode(
 			{Name: "slipway-agent", Gather: history.Own(registry)},
 			{Name: "slipway-router", Gather: history.Text(proxy.Metrics)},
 		},
-		Build: build.Config{Root: p.data("build"), Cgroup: p.namespace() + "-build", AppArmor: profile,
+		Build: build.Config{Root: p.data("build"), Cgroup: p.namespace() + "-build", AppArmor: engine.profile,
 			Registry: build.Registry{Machine: m.dir}},
 	})
 	if err != nil {
@@ -234,8 +206,8 @@ func runNode(
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return routing.supervise(ctx, ingress, log) })
-	if own != nil {
-		group.Go(func() error { return own.Supervise(ctx, log) })
+	if engine.own != nil {
+		group.Go(func() error { return engine.own.Supervise(ctx, log) })
 	}
 	group.Go(func() error { return m.identity.KeepFresh(ctx, m.renew, m.logRenewError) })
 	group.Go(func() error { return m.identity.Follow(ctx, m.conn, m.renew, m.logFollowError) })
@@ -245,54 +217,6 @@ func runNode(
 	group.Go(func() error { return serveMetrics(ctx, metrics, registry, proxy, log) })
 	notifyReady(log)
 	return group.Wait()
-}
-
-// hasUserNamespaces reports whether containers can have user namespaces on this machine, and logs why not.
-func hasUserNamespaces(ctx context.Context, engine *containerd.Engine, p paths, log *slog.Logger) bool {
-	volumes := p.data("node/volumes")
-	if !exists(volumes) {
-		volumes = p.data("node")
-	}
-	// Root of a container passes these on the way to its files, whatever the umask was.
-	err := errors.Join(letPass(runRoot), letPass(p.Run), engine.CheckUsers(ctx, volumes))
-	if err != nil {
-		log.Warn("this node has no user namespaces", "err", err)
-	}
-	return err == nil
-}
-
-func letPass(dir string) error {
-	info, err := os.Stat(dir)
-	if err != nil {
-		return err
-	}
-	return os.Chmod(dir, info.Mode()|0o011)
-}
-
-// registrySilenceMax is how long the machine of a registry may not answer before a pull begins again.
-const registrySilenceMax = 10 * time.Second
-
-// rackHosts maps the name of the rack's registry to its servers. dir holds the node's identity.
-func rackHosts(dir string) docker.RegistryHosts {
-	// Without the limit, a request on a connection to a machine that has lost its power is repeated for 15 minutes.
-	dialer := &net.Dialer{KeepAlive: registrySilenceMax / 3, Control: func(_, _ string, c syscall.RawConn) error {
-		return c.Control(func(fd uintptr) {
-			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(registrySilenceMax.Milliseconds()))
-		})
-	}}
-	client := &http.Client{Transport: &http.Transport{
-		DialTLSContext:      machine.RegistryDialer(dir, dialer.DialContext),
-		MaxIdleConnsPerHost: 8, IdleConnTimeout: 30 * time.Second,
-	}}
-	return func(host string) ([]docker.RegistryHost, error) {
-		if host != api.RackHost {
-			return nil, api.Errorf(api.CodeDenied, "images come from the rack's registry only, not from %s", host)
-		}
-		return []docker.RegistryHost{{
-			Client: client, Host: api.RackHost, Scheme: "https", Path: "/v2",
-			Capabilities: docker.HostCapabilityPull | docker.HostCapabilityResolve,
-		}}, nil
-	}
 }
 
 // stickyKey creates the key of session cookies, and the directories of the certificates and the node.

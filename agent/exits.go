@@ -1,0 +1,79 @@
+package agent
+
+import (
+	"context"
+	"time"
+
+	"slipway/api"
+	"slipway/runtime"
+)
+
+// follow passes container exits to their supervisors.
+func (a *Agent) follow(ctx context.Context, events <-chan runtime.Event) {
+	for e := range events {
+		switch e.Kind {
+		case runtime.EventExit:
+			a.exited(e.ID, Exit{Code: e.ExitCode, At: e.At, OOM: e.OOM, PeakMemory: e.PeakMemory})
+		case runtime.EventOOM:
+			a.partKilled(e.ID, e.At)
+		case runtime.EventGap:
+			a.findMissedExits(ctx)
+		}
+	}
+}
+
+// partKilled tells the supervisor of a process that the kernel has killed something in it. If that was the main
+// process, its exit comes first, and says it all.
+func (a *Agent) partKilled(id api.ProcessID, at time.Time) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if s := a.supervisors[id]; s != nil {
+		time.AfterFunc(exitFollows, func() {
+			select {
+			case s.kills <- at:
+			default: // it has not taken the one before
+			}
+		})
+	}
+}
+
+// exitFollows is how soon the engine reports the exit of a main process that was killed.
+const exitFollows = time.Second
+
+func (a *Agent) exited(id api.ProcessID, e Exit) {
+	a.mu.Lock()
+	s := a.supervisors[id]
+	a.mu.Unlock()
+	if s != nil {
+		select {
+		case s.exits <- e:
+		default: // it already has the exit
+		}
+	}
+}
+
+// findMissedExits lists the containers to find missed exits.
+func (a *Agent) findMissedExits(ctx context.Context) {
+	list, err := a.cfg.Runtime.List(ctx)
+	for tries := 0; err != nil; tries++ {
+		if tries == 0 {
+			a.log.Warn("containers not listed", "err", err)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(listRetry):
+		}
+		list, err = a.cfg.Runtime.List(ctx)
+	}
+	for _, c := range list {
+		if c.State == runtime.ContainerExited || c.State == runtime.ContainerLost {
+			at := c.ExitedAt
+			if at.IsZero() {
+				at = a.now()
+			}
+			a.exited(c.ID, Exit{Code: c.ExitCode, At: at, OOM: c.OOM, Lost: c.State == runtime.ContainerLost,
+				PeakMemory: c.PeakMemory})
+		}
+	}
+}
