@@ -78,9 +78,15 @@ func pack(t *testing.T, version string) string {
 	if text, err := exec.Command("make", "-C", "../..", "--no-print-directory", "deb", "VERSION="+version, "OUT="+out).CombinedOutput(); err != nil {
 		t.Fatalf("make deb: %v\n%s", err, text)
 	}
-	found, err := filepath.Glob(filepath.Join(out, "*.deb"))
+	return packageIn(t, out)
+}
+
+// packageIn returns the only package in a directory.
+func packageIn(t *testing.T, dir string) string {
+	t.Helper()
+	found, err := filepath.Glob(filepath.Join(dir, "*.deb"))
 	if err != nil || len(found) != 1 {
-		t.Fatalf("%d packages in %s, %v", len(found), out, err)
+		t.Fatalf("%d packages in %s, %v", len(found), dir, err)
 	}
 	return found[0]
 }

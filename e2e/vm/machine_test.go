@@ -2,6 +2,7 @@ package vm
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -20,7 +21,9 @@ type machine struct {
 	name, dir, suite string
 	home             string   // for the files of its operator
 	env              []string // more for vm.sh
-	api, https       int      // the ports here that lead to it
+	public           string   // the address of the loopback interface that leads to it
+	api, https       int      // the ports there
+	enter            []string // the command that enters the network of both; nil for that of the test
 }
 
 // newMachine prepares a machine whose API and router are at an address. The disk of a release is kept between runs.
@@ -30,7 +33,8 @@ func newMachine(t *testing.T, disks, suite, name, addr, home string) machine {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := machine{name: name, dir: filepath.Join(disks, suite), suite: suite, home: home, api: free[0], https: free[1]}
+	m := machine{name: name, dir: filepath.Join(disks, suite), suite: suite, home: home,
+		public: "127.0.0.1", api: free[0], https: free[1]}
 	if _, err := os.Stat(filepath.Join(m.dir, "disk.raw")); err != nil {
 		m.script(t, "build")
 	}
@@ -74,37 +78,61 @@ func boot(t *testing.T, all ...machine) {
 	}
 	for _, m := range all {
 		port, _ := os.ReadFile(filepath.Join(m.dir, "port")) // it has one unless the test has failed
-		config = fmt.Appendf(config, "Host %s\nHostName 127.0.0.1\nPort %sIdentityFile %s/key\nIdentitiesOnly yes\n"+
-			"UserKnownHostsFile %s/known_hosts\n", m.name, port, m.dir, m.home)
+		config = fmt.Appendf(config, "Host %s\nHostName %s\nPort %sIdentityFile %s/key\nIdentitiesOnly yes\n"+
+			"UserKnownHostsFile %s/known_hosts\n", m.name, m.public, port, m.dir, m.home)
 	}
 	if err := os.WriteFile(filepath.Join(all[0].home, "ssh_config"), config, 0o600); err != nil || t.Failed() {
 		t.Fatal(err)
 	}
 }
 
+// connect makes a cable, and plugs eth1 of some machines into it.
+func connect(t *testing.T, all ...*machine) {
+	port := ports.For(t, 1)[0]
+	for i, m := range all {
+		m.env = append(m.env, "VM_CPUS=1", fmt.Sprint("VM_CABLE=", port, ":", 1+i))
+	}
+}
+
+// overSSH has the flags of the commands that work over SSH.
+var overSSH = []string{"--ssh-config", "ssh_config", "--timeout", "20m"}
+
 // operate runs the CLI that is beside a package, outside the machine, with a command that works over SSH.
 func (m machine) operate(t *testing.T, deb string, args ...string) string {
 	t.Helper()
-	return m.outside(t, filepath.Join(filepath.Dir(deb), "slipway"), append(args, "--ssh-config", "ssh_config", "--timeout", "20m")...)
+	return m.outside(t, filepath.Join(filepath.Dir(deb), "slipway"), slices.Concat(args, overSSH)...)
 }
 
-// outside runs a program on the operator's computer.
+// outside runs a program on the operator's computer. It must succeed.
 func (m machine) outside(t *testing.T, program string, args ...string) string {
 	t.Helper()
-	began := time.Now()
-	cmd := exec.CommandContext(t.Context(), program, args...)
-	cmd.Dir, cmd.Env, cmd.Stdin = m.home, programs.Env(filepath.Join(m.home, "cli.json")), strings.NewReader("the passphrase of the backup")
-	cmd.Env = append(cmd.Env, "PATH="+filepath.Dir(program)+":"+os.Getenv("PATH"))
-	out, err := cmd.CombinedOutput()
-	if t.Logf("%5.1f s: %s %s\n%s", time.Since(began).Seconds(), filepath.Base(program), strings.Join(args, " "), out); err != nil {
+	out, err := m.try(t, program, args...)
+	if err != nil {
 		t.Fatal(err)
 	}
-	return strings.TrimSpace(string(out))
+	return out
+}
+
+// try runs a program on the operator's computer.
+func (m machine) try(t *testing.T, program string, args ...string) (string, error) {
+	t.Helper()
+	began := time.Now()
+	cmd := m.program(t.Context(), program, args)
+	cmd.Dir, cmd.Stdin = m.home, strings.NewReader("the passphrase of the backup")
+	cmd.Env = append(programs.Env(filepath.Join(m.home, "cli.json")), "PATH="+filepath.Dir(program)+":"+os.Getenv("PATH"))
+	out, err := cmd.CombinedOutput()
+	t.Logf("%5.1f s: %s %s\n%s", time.Since(began).Seconds(), filepath.Base(program), strings.Join(args, " "), out)
+	return strings.TrimSpace(string(out)), err
+}
+
+func (m machine) program(ctx context.Context, name string, args []string) *exec.Cmd {
+	words := slices.Concat(m.enter, []string{name}, args)
+	return exec.CommandContext(ctx, words[0], words[1:]...)
 }
 
 func (m machine) command(ctx context.Context, args ...string) (string, error) {
-	cmd := exec.CommandContext(ctx, "./vm.sh", args...)
-	cmd.Env = slices.Concat(os.Environ(), m.env, []string{"VM_DIR=" + m.dir, "VM_SUITE=" + m.suite})
+	cmd := m.program(ctx, "./vm.sh", args)
+	cmd.Env = slices.Concat(os.Environ(), m.env, []string{"VM_DIR=" + m.dir, "VM_SUITE=" + m.suite, "VM_PUBLIC=" + m.public})
 	out, err := cmd.CombinedOutput()
 	return strings.TrimSpace(string(out)), err
 }
@@ -134,4 +162,24 @@ func (m machine) run(t *testing.T, line string) string {
 func (m machine) await(t *testing.T, seconds, line string) {
 	t.Helper()
 	m.run(t, "for i in $(seq "+seconds+"); do "+line+" >/tmp/await 2>&1 && exit; sleep 1; done; cat /tmp/await; exit 1")
+}
+
+// push puts images from Debian's packages into the rack.
+func (m machine) push(t *testing.T, deb string, images ...string) {
+	t.Helper()
+	m.outside(t, "/bin/mkdir", ".slipway")
+	unlock, err := programs.Images(filepath.Join(m.home, ".slipway/cache"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unlock()
+	m.outside(t, filepath.Join(filepath.Dir(deb), "slipwayd"), append([]string{"image", "push"}, images...)...)
+}
+
+// write creates a file on the operator's computer.
+func write(t *testing.T, file, text string) {
+	t.Helper()
+	if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text), 0o755)); err != nil {
+		t.Fatal(err)
+	}
 }

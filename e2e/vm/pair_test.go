@@ -3,7 +3,6 @@ package vm
 import (
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -14,8 +13,6 @@ import (
 
 	"slipway/e2e/await"
 	"slipway/e2e/need"
-	"slipway/e2e/ports"
-	"slipway/e2e/programs"
 	"slipway/e2e/rig"
 )
 
@@ -83,15 +80,9 @@ func TestPair(t *testing.T) {
 
 func newPair(t *testing.T) pair {
 	disks, home := filepath.Join(need.Repository(t), ".vm"), t.TempDir()
-	cable, err := ports.Free(2)
-	if err != nil {
-		t.Fatal(err)
-	}
 	p := pair{newMachine(t, disks, "bookworm", "one", "10.0.2.21", home),
 		newMachine(t, disks, "bookworm", "two", "10.0.2.22", home), pack(t, "v0.0.1")}
-	for i, m := range []*machine{&p.one, &p.two} {
-		m.env = append(m.env, "VM_CPUS=1", fmt.Sprint("VM_CABLE=", cable[i], ":", cable[1-i]))
-	}
+	connect(t, &p.one, &p.two)
 	boot(t, p.one, p.two)
 	for i, m := range []machine{p.one, p.two} {
 		m.run(t, fmt.Sprintf(`echo %s >/etc/hostname; hostname %[1]s; mkdir -p /mnt
@@ -102,16 +93,8 @@ func newPair(t *testing.T) pair {
 }
 
 func (p pair) deploy(t *testing.T) {
-	p.one.outside(t, "/bin/mkdir", "shop", ".slipway")
-	unlock, err := programs.Images(filepath.Join(p.one.home, ".slipway/cache"))
-	if err == nil {
-		defer unlock()
-		err = os.WriteFile(filepath.Join(p.one.home, "shop/slipway.yml"), []byte(shop), 0o600)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	p.one.outside(t, filepath.Join(filepath.Dir(p.deb), "slipwayd"), "image", "push", "busybox", "postgres")
+	p.one.push(t, p.deb, "busybox", "postgres")
+	write(t, filepath.Join(p.one.home, "shop/slipway.yml"), shop)
 	p.cli(t, "deploy", "shop")
 }
 
