@@ -8,14 +8,19 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"golang.org/x/sync/errgroup"
 
 	"slipway/e2e/need"
 	"slipway/e2e/programs"
 )
+
+// withVPN gives a machine its name, and makes its cable a link like Tailscale's, with a number.
+const withVPN = `set -e; hostname %s; ip link set eth1 name tailscale0 mtu 1280; ip link set tailscale0 up
+ip addr add 100.64.0.%d/24 dev tailscale0
+`
 
 // withDocker installs packages with the names and relations of Docker Engine's. They have Debian's containerd and runc.
 const withDocker = `set -e; cd /tmp
@@ -85,7 +90,7 @@ func TestPreparedMachines(t *testing.T) {
 	before := p.states(t)
 	p.three.run(t, "mkdir /mnt/volume/slipway; ln -s /mnt/volume/slipway /var/lib/slipway")
 
-	joining := []string{"--private-network", "100.64.0.0/24", "--accept", "sync"}
+	joining := []string{"--private-network", "100.64.0.0/24", "--accept", "sync", "--package", p.deb}
 	out := p.one.operate(t, p.deb, append([]string{"rack", "install", "root@one", "--domain", "apps.test"}, joining...)...)
 	says(t, out, "a server and a node at 100.64.0.1", "its API also listens at 10.0.2.15")
 	p.one.run(t, "dpkg-query -W -f '${db:Status-Abbrev}' docker-ce containerd.io | grep -x 'ii ii '")
@@ -124,20 +129,14 @@ func newPrepared(t *testing.T) prepared {
 	connect(t, &p.one, &p.two, &p.three)
 	boot(t, p.one, p.two, p.three)
 	p.three.script(t, "copy", withConffiles(t, filepath.Dir(p.deb)), p.deb, "/tmp")
-	var all sync.WaitGroup
-	for i, m := range []machine{p.one, p.two, p.three} {
-		m.run(t, fmt.Sprintf("hostname %s; ip link set eth1 name tailscale0 mtu 1280; ip link set tailscale0 up; "+
-			"ip addr add 100.64.0.%d/24 dev tailscale0", m.name, 1+i))
-		all.Go(func() {
-			if out, err := m.command(t.Context(), "run", []string{withDocker, withFirewall, upgradedByHand}[i]); err != nil {
-				t.Errorf("prepare %s: %v\n%s", m.name, err, out)
-			}
-		})
-	}
-	all.Wait()
-	if t.Failed() {
-		t.FailNow()
-	}
+	p.each(t, func(i int, m machine) error {
+		out, err := m.command(t.Context(), "run", fmt.Sprintf(withVPN, m.name, 1+i)+
+			[]string{withDocker, withFirewall, upgradedByHand}[i])
+		if err != nil {
+			return fmt.Errorf("prepare %s: %w\n%s", m.name, err, out)
+		}
+		return nil
+	})
 	return p
 }
 
@@ -168,14 +167,27 @@ func withConffiles(t *testing.T, bin string) string {
 }
 
 // states returns the state of each machine. A containerd that was there before keeps its own files, but nothing in them.
-func (p prepared) states(t *testing.T) map[string][]string {
+func (p prepared) states(t *testing.T) [3][]string {
 	own := regexp.MustCompile(`^/var/lib/containerd/|^\d+ containerd$`)
-	all := map[string][]string{}
-	for _, m := range []machine{p.one, p.two, p.three} {
-		text := m.run(t, state+"; ctr namespaces ls -q 2>/dev/null; true")
-		all[m.name] = slices.DeleteFunc(strings.Split(text, "\n"), own.MatchString)
-	}
+	var all [3][]string
+	p.each(t, func(i int, m machine) error {
+		text, err := m.command(t.Context(), "run", state+"; ctr namespaces ls -q 2>/dev/null; true")
+		all[i] = slices.DeleteFunc(strings.Split(text, "\n"), own.MatchString)
+		return err
+	})
 	return all
+}
+
+// each works on all machines at once.
+func (p prepared) each(t *testing.T, work func(i int, m machine) error) {
+	t.Helper()
+	var all errgroup.Group
+	for i, m := range []machine{p.one, p.two, p.three} {
+		all.Go(func() error { return work(i, m) })
+	}
+	if err := all.Wait(); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // grow adds machines. The command refuses the firewall, whose printed fix works, and then finds the port that is left.
@@ -188,12 +200,12 @@ func (p prepared) grow(t *testing.T, add []string) {
 		}
 		return out
 	}
-	out := refused("root@two is not ready", "its last rule refuses all", "1280 on tailscale0, the way there: processes get 1230")
+	out := refused("root@two is not ready", "its last rule refuses all")
 	for _, fix := range regexp.MustCompile(`firewall .*; fix: (.*)`).FindAllStringSubmatch(out, -1) {
 		p.two.run(t, fix[1])
 	}
 	p.two.run(t, "nft 'insert rule ip filter INPUT meta l4proto { tcp, udp } th dport { 80, 443, 7420-7424 } accept'")
-	refused("on UDP port 4789 get no answer")
+	refused("1280 on tailscale0, the way there: processes get 1230", "on UDP port 4789 get no answer")
 	p.two.run(t, "nft insert rule ip filter INPUT udp dport 4789 accept")
 	p.one.await(t, "60", "! slipway status | grep 4789")
 	p.one.operate(t, p.deb, add...)

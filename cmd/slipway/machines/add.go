@@ -183,7 +183,7 @@ func (o *Operator) checkAll(ctx context.Context, all []newcomer) error {
 		return each(len(all), func(i int) error {
 			for _, role := range all[i].roles() {
 				warnings, err := o.check(ctx, all[i], "--role "+role)
-				found[i] = append(found[i], warnings...)
+				found[i] = append(warnings, found[i]...) // a node needs more of a firewall than a server
 				if err != nil {
 					return err
 				}
@@ -191,10 +191,18 @@ func (o *Operator) checkAll(ctx context.Context, all []newcomer) error {
 			return nil
 		})
 	})
-	for _, line := range mergeWarnings(all, found) {
+	o.warn(all, found)
+	return err
+}
+
+// warn prints what the checks of some machines have found, unless this command has warned of that before.
+func (o *Operator) warn(all []newcomer, found [][]string) {
+	if o.warned == nil {
+		o.warned = map[string]bool{}
+	}
+	for _, line := range mergeWarnings(all, found, o.warned) {
 		o.Say("WARNING: %s", shell.OneLine(line))
 	}
-	return err
 }
 
 func (o *Operator) check(ctx context.Context, n newcomer, flags string) (warnings []string, err error) {
@@ -222,14 +230,14 @@ func (o *Operator) admit(ctx context.Context, all []newcomer, encrypt string) (I
 		if n.serves {
 			what = "a server and a node"
 		}
-		err := o.Step(fmt.Sprintf("Making %s %s", n.host, what), func() (string, error) {
-			for _, role := range n.roles() {
-				if err := o.join(ctx, n, role, info); err != nil {
-					return "", err
-				}
+		var warnings []string
+		err := o.Step(fmt.Sprintf("Making %s %s", n.host, what), func() (_ string, err error) {
+			if warnings, err = o.joinAll(ctx, n, info); err != nil {
+				return "", err
 			}
 			return "at " + n.addr.String(), o.welcome(ctx, n)
 		})
+		o.warn([]newcomer{n}, [][]string{warnings})
 		if err != nil {
 			return done, err
 		}
@@ -258,26 +266,40 @@ func (o *Operator) warnOfFlags(ctx context.Context) {
 // joinTokenLife is how long the token of a machine is valid if an interruption keeps it from being deleted.
 const joinTokenLife = 30 * time.Minute
 
-// join runs slipwayd join with a token that is made for this. The tokens that others join with stay valid.
-func (o *Operator) join(ctx context.Context, n newcomer, role string, info api.RackInfo) error {
-	rack, err := o.current(ctx)
-	if err != nil {
-		return err
+// joinAll lets a machine join in each of its roles. It returns the warnings of the checks, which now know the way to the
+// servers.
+func (o *Operator) joinAll(ctx context.Context, n newcomer, info api.RackInfo) (warnings []string, err error) {
+	for _, role := range n.roles() {
+		rack, err := o.current(ctx)
+		if err != nil {
+			return warnings, err
+		}
+		var servers []string
+		checks := "--role " + role
+		for _, m := range rack {
+			if m.votes() {
+				servers, checks = append(servers, m.server.Addr), checks+" --peer "+m.server.Addr
+			}
+		}
+		found, err := o.check(ctx, n, checks)
+		warnings = append(found, warnings...)
+		if err == nil {
+			err = o.join(ctx, n, role, info, servers)
+		}
+		if err != nil {
+			return warnings, err
+		}
 	}
+	return warnings, nil
+}
+
+// join runs slipwayd join with a token that is made for this. The tokens that others join with stay valid.
+func (o *Operator) join(ctx context.Context, n newcomer, role string, info api.RackInfo, servers []string) error {
 	flags := fmt.Sprintf("--role %s %s --http %d --https %d", role, n.addressFlags(role), info.HTTPPort, info.HTTPSPort)
-	checks := "--role " + role
 	if role == "server" {
 		flags += " --domain " + info.Domain
 	}
-	for _, m := range rack {
-		if m.votes() {
-			flags += " " + m.server.Addr
-			checks += " --peer " + m.server.Addr
-		}
-	}
-	if _, err := o.check(ctx, n, checks); err != nil {
-		return err
-	}
+	flags += " " + strings.Join(servers, " ")
 	token, secret, err := o.rack.CreateToken(ctx, client.NewToken{
 		Name: fmt.Sprintf("join-%s-%.6s", n.addr, strings.ToLower(rand.Text())), Role: "join-" + role, Life: joinTokenLife,
 	})

@@ -289,10 +289,10 @@ func judgeReport(of *facts, text string, accepted []string) (warnings []string, 
 	return warnings, nil
 }
 
-// mergeWarnings returns one line for each check that warns of some machines, with the text of the first.
-func mergeWarnings(all []newcomer, found [][]string) (lines []string) {
+// mergeWarnings returns one line for each check that warns of some machines, with the text of the first. It leaves out
+// the checks in said, and adds the others there.
+func mergeWarnings(all []newcomer, found [][]string, said map[string]bool) (lines []string) {
 	subject := func(warning string) string { return strings.SplitN(warning, ": ", 2)[0] }
-	said := map[string]bool{}
 	for _, warning := range slices.Concat(found...) {
 		if said[subject(warning)] {
 			continue

@@ -31,9 +31,10 @@ type Operator struct {
 	options Options
 	ssh     *ssh
 	rack    *client.Client
-	checks  string   // flags for slipwayd check that describe the rack
-	accept  []string // the checks that may fail
-	fetched string   // a directory with packages from the rack; "" for none
+	checks  string          // flags for slipwayd check that describe the rack
+	accept  []string        // the checks that may fail
+	warned  map[string]bool // the checks whose warning was printed
+	fetched string          // a directory with packages from the rack; "" for none
 }
 
 // With calls do with an operator, and ends its connections afterwards.

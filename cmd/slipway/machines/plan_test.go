@@ -237,8 +237,12 @@ func TestReports(t *testing.T) {
 		{"check": "port", "object": "tcp/80", "status": "failed", "message": "in use by nginx", "fix": "stop it"}]}`, []string{"sync"})
 	says(t, "a failed check", err, "a is not ready; fix this there, and type the command again:\n  port tcp/80: in use by nginx; fix: stop it")
 	all := []newcomer{{facts: &facts{host: "a"}}, {facts: &facts{host: "b"}}}
-	if got := mergeWarnings(all, [][]string{warnings, {"clock: far off"}}); !slices.Equal(got, []string{"a and 1 more: clock: off"}) {
+	said := map[string]bool{}
+	if got := mergeWarnings(all, [][]string{warnings, {"clock: far off"}}, said); !slices.Equal(got, []string{"a and 1 more: clock: off"}) {
 		t.Errorf("%q", got)
+	}
+	if got := mergeWarnings(all, [][]string{nil, {"clock: off", "mtu: low"}}, said); !slices.Equal(got, []string{"b: mtu: low"}) {
+		t.Errorf("later checks: %q", got)
 	}
 	const overlap = `{"findings": [{"check": "network", "status": "failed", "message": "overlaps"}]}`
 	f := &facts{host: "a"}
