@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/containerd/containerd/v2/core/mount"
+
 	"slipway/api"
 )
 
@@ -37,17 +39,23 @@ func (e *Engine) LayerDirs(ctx context.Context, id api.ProcessID) (written strin
 		return "", nil, fmt.Errorf("files of container %s: %w", id, classify(err))
 	}
 	for _, m := range mounts {
-		for _, option := range m.Options {
-			switch name, value, _ := strings.Cut(option, "="); name {
-			case "upperdir":
-				written = value
-			case "lowerdir":
-				image = strings.Split(value, ":")
-			}
-		}
+		written, image = overlayDirs(m)
 	}
 	if written == "" {
 		return "", nil, api.Errorf(api.CodeNotFound, "container %s has no layer of its own", id)
 	}
 	return written, image, nil
+}
+
+// overlayDirs returns the directory that an overlay mount writes to, and those below it.
+func overlayDirs(m mount.Mount) (upper string, lower []string) {
+	for _, option := range m.Options {
+		switch name, value, _ := strings.Cut(option, "="); name {
+		case "upperdir":
+			upper = value
+		case "lowerdir":
+			lower = strings.Split(value, ":")
+		}
+	}
+	return upper, lower
 }

@@ -76,6 +76,11 @@ func (s streamer) Apply(
 	defer body.Close()
 	d := &download{layer: layer, body: body, sum: layer.Digest.Verifier()}
 	err = withUmask(func() (err error) {
+		if w, ok := openLayer(mounts); ok {
+			defer w.close()
+			unpacked, err = w.apply(ctx, layer.MediaType, d)
+			return err
+		}
 		unpacked, err = apply.NewFileSystemApplier(d).Apply(ctx, layer, mounts, opts...)
 		return err
 	})
