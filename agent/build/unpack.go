@@ -15,6 +15,7 @@ import (
 	"os"
 	"path"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 	"unicode/utf8"
@@ -114,7 +115,8 @@ func decompress(ctx context.Context, archive io.Reader, limits unpackLimits) (io
 		}
 		plain = z
 	case bytes.Equal(magic, []byte{0x28, 0xb5, 0x2f, 0xfd}):
-		z, err := zstd.NewReader(buffered, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(windowMax))
+		// The archive is fetched and decompressed while its entries are read.
+		z, err := zstd.NewReader(buffered, zstd.WithDecoderConcurrency(4), zstd.WithDecoderMaxWindow(windowMax))
 		if err != nil {
 			return nil, nil, unpackError("read zstd", err)
 		}
@@ -130,7 +132,7 @@ func decompress(ctx context.Context, archive io.Reader, limits unpackLimits) (io
 type countingReader struct {
 	ctx context.Context //nolint:containedctx // lives as long as one call of unpack
 	r   io.Reader
-	n   int64
+	n   atomic.Int64
 }
 
 // Read implements io.Reader.
@@ -139,7 +141,7 @@ func (c *countingReader) Read(p []byte) (int, error) {
 		return 0, err
 	}
 	n, err := c.r.Read(p)
-	c.n += int64(n)
+	c.n.Add(int64(n))
 	return n, err
 }
 
@@ -159,7 +161,7 @@ func (r *boundedReader) Read(p []byte) (int, error) {
 	}
 	n, err := r.plain.Read(p)
 	r.n += int64(n)
-	if r.n > ratioFrom && r.n > r.packed.n*r.ratio {
+	if r.n > ratioFrom && r.n > r.packed.n.Load()*r.ratio {
 		return n, api.Errorf(api.CodeExhausted, "the archive grows more than %d-fold when it is decompressed", r.ratio)
 	}
 	if r.n > r.total {

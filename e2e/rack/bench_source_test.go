@@ -12,20 +12,17 @@ import (
 	"time"
 
 	"slipway/e2e/bench"
-	"slipway/e2e/rig"
 )
 
-var (
-	sourceFiles    = flag.Int("source-files", 100_000, "how many files the source of TestBenchSource has")
-	sourcePrograms = flag.String("source-programs", "", "a directory with other programs for TestBenchSource to measure")
-)
+var sourceFiles = flag.Int("source-files", 100_000, "how many files the source of TestBenchSource has")
 
 // TestBenchSource measures deployments of a large source in which one file changes. The rows go to the file in
 // SLIPWAY_BENCH_SOURCE.
 func TestBenchSource(t *testing.T) {
 	rows := bench.To(t, "SLIPWAY_BENCH_SOURCE")
-	r := startWith(t, rig.Config{Place: rig.InOneProcess, Bin: *sourcePrograms})
+	r := start(t)
 	r.BaseImages("busybox")
+	t.Setenv("XDG_CACHE_HOME", t.TempDir()) // for the index of the CLI
 	dir := filepath.Join(r.Dir, "hello")
 	size := largeSource(t, dir, *sourceFiles)
 	edits := 0
@@ -59,11 +56,10 @@ func TestBenchSource(t *testing.T) {
 		ours, plain, out = append(ours, took), append(plain, alone("index.html")), said
 	}
 	second := bench.Median(ours).Seconds()
-	rows.Add("source_one_changed", second, "s", "the goal", 3, fmt.Sprintf(
-		"deploy to the first answer; %d files of %d MB, and the changed one has a COPY of its own; median of 3; %s",
+	rows.Add("source_over_buildkit", second, "s", "build by BuildKit alone", bench.Median(plain).Seconds(), fmt.Sprintf(
+		"deploy to the first answer; %d files of %d MB, and the changed one has a COPY of its own; median of 3; %s; "+
+			"BuildKit is on the machine of the files, and starts nothing",
 		*sourceFiles, size/1e6, regexp.MustCompile(`Uploading source.*`).FindString(out)))
-	rows.Add("source_over_buildkit", second, "s", "build by BuildKit alone", bench.Median(plain).Seconds(),
-		"the same; BuildKit is on the machine of the files, reads only the changed one, and starts nothing")
 	rows.Add("source_first", first.Seconds(), "s", "", 0, "the first deploy of that source, whose image has all files")
 }
 

@@ -49,6 +49,7 @@ type source struct {
 	// digest, once for the upload. A larger archive is packed twice.
 	spoolMax int
 	modes    *modes
+	index    *index // nil for none
 }
 
 const spoolMax = 64 << 20 // bytes

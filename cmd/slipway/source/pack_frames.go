@@ -34,6 +34,7 @@ type entry struct {
 // batch is a part of an archive.
 type batch struct {
 	entries []entry
+	index   *index // nil if it is packed anyway
 	last    bool
 	held    map[string]string // follow the entries of the last one
 	frames  chan []byte       // closed after the last
@@ -70,6 +71,9 @@ func (s *source) pack(ctx context.Context, w io.Writer) (p packed, err error) {
 	if err := group.Wait(); err != nil {
 		return p, fmt.Errorf("pack %s: %w", s.dir, err)
 	}
+	if s.index != nil {
+		s.index.prune()
+	}
 	p.secrets = slices.DeleteFunc(p.secrets, func(rel string) bool { return s.includesByName(rel) || s.onlyConfig(rel) })
 	return p, nil
 }
@@ -86,9 +90,13 @@ func send[T any](ctx context.Context, to chan<- T, v T) error {
 // eachBatch divides the source into batches. The name of an entry alone decides whether it ends one.
 func (s *source) eachBatch(ctx context.Context, see func(*batch) error) error {
 	var entries []entry
+	count := 0
 	end := func(last bool) error {
 		b := &batch{entries: entries, last: last, held: s.held, frames: make(chan []byte, 2)}
-		entries = nil
+		entries, count = nil, count+1
+		if count > indexFrom && !last {
+			b.index = s.index
+		}
 		return see(b)
 	}
 	err := s.walk(ctx, func(e entry) error {
@@ -104,15 +112,43 @@ func (s *source) eachBatch(ctx context.Context, see func(*batch) error) error {
 	return end(true)
 }
 
-// pack reads the entries of a batch, and delivers their frames.
-func (b *batch) pack(ctx context.Context, z *zstd.Encoder, m *modes) error {
+// pack delivers the frames of a batch: from the index, or else from its files.
+func (b *batch) pack(ctx context.Context, z *zstd.Encoder, m *modes) (err error) {
 	defer close(b.frames)
-	out := &frameWriter{deliver: func(plain []byte) error {
-		return send(ctx, b.frames, z.EncodeAll(plain, make([]byte, 0, len(plain)/3)))
-	}}
+	infos := make([]fs.FileInfo, len(b.entries))
+	for i, e := range b.entries {
+		if infos[i], err = e.Info(); err != nil {
+			return err
+		}
+	}
+	key := ""
+	if b.index != nil {
+		key = b.index.keyOf(b.entries, infos)
+	}
+	if key != "" {
+		if known, ok := b.index.get(key); ok {
+			b.packed = packed{files: known.Files, size: known.Size, secrets: known.Secrets, setuid: known.Setuid}
+			return send(ctx, b.frames, known.Frames)
+		}
+	}
+	kept := &spool{max: indexedMax, over: key == ""}
+	err = b.read(infos, m, func(plain []byte) error {
+		frame := z.EncodeAll(plain, make([]byte, 0, len(plain)/3))
+		_, _ = kept.Write(frame) // never fails
+		return send(ctx, b.frames, frame)
+	})
+	if p := b.packed; err == nil && !kept.over {
+		b.index.put(key, indexed{kept.data, p.files, p.size, p.secrets, p.setuid})
+	}
+	return err
+}
+
+// read reads the entries of a batch, and delivers the content of each frame.
+func (b *batch) read(infos []fs.FileInfo, m *modes, deliver func(plain []byte) error) error {
+	out := &frameWriter{deliver: deliver}
 	t := tar.NewWriter(out)
-	for _, e := range b.entries {
-		if err := b.add(t, out, e, m); err != nil {
+	for i, e := range b.entries {
+		if err := b.add(t, out, e, infos[i], m); err != nil {
 			return err
 		}
 	}
@@ -124,11 +160,7 @@ func (b *batch) pack(ctx context.Context, z *zstd.Encoder, m *modes) error {
 	return out.endFrame()
 }
 
-func (b *batch) add(t *tar.Writer, out *frameWriter, e entry, m *modes) error {
-	info, err := e.Info()
-	if err != nil {
-		return err
-	}
+func (b *batch) add(t *tar.Writer, out *frameWriter, e entry, info fs.FileInfo, m *modes) error {
 	alone := info.Mode().IsRegular() && info.Size() >= aloneMin
 	if alone {
 		if err := out.endFrame(); err != nil {

@@ -162,6 +162,7 @@ func Send(
 	if err != nil || src == nil {
 		return "", err
 	}
+	src.index = openIndex(s.Env, src.dir, m.Name)
 	var p packed
 	err = s.Step("Packaging source", func() (string, error) {
 		p, err = src.digest(ctx)
