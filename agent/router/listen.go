@@ -169,7 +169,7 @@ func (r *Router) servers() []*server {
 	if l := r.listeners.https; l != nil {
 		s := r.publicServer()
 		s.TLSConfig = r.tlsConfig()
-		list = append(list, &server{http: s, listener: r.clients.Listener(l), tls: true})
+		list = append(list, &server{http: s, listener: r.clients.TLSListener(l, r.handshakes), tls: true})
 	}
 	return list
 }

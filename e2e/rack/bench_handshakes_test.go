@@ -13,24 +13,40 @@ import (
 	"time"
 
 	"slipway/e2e/bench"
+	"slipway/e2e/ports"
 )
 
 // burstClients is how many clients connect at once, as after the loss of another node.
 const burstClients = 200
 
-// handshakes compares what a burst of new clients does to a client that is already connected.
-func handshakes(t *testing.T, rows *bench.Report, router, haproxy int) {
+const bursts = 15
+
+// TestBenchHandshakes compares what a burst of new clients does to a client that is already connected. Each proxy has
+// one processor. The rows go to the file in SLIPWAY_BENCH_HANDSHAKES.
+func TestBenchHandshakes(t *testing.T) {
+	rows := bench.To(t, "SLIPWAY_BENCH_HANDSHAKES")
+	r, p := start(t), ports.For(t, 2)
+	r.Must("deploy", r.source("shop", 1, ""), "-a", "shop")
+	peer := startHAProxy(t, p[0], p[1], backendAddr(t, r))
+	r.Await("answer of HAProxy", 10*time.Second, func() (string, bool) {
+		conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", p[1]))
+		return fmt.Sprint(err), err == nil && conn.Close() == nil
+	})
+	pin(t, peer, 0)
+	pin(t, routerPid(t, r), 0)
+	pinContainers(t, r, 1)
 	var waits, totals [2][]float64
-	for range 5 {
-		for i, port := range []int{router, haproxy} {
+	for range bursts {
+		for i, port := range []int{r.HTTPS, p[1]} {
 			wait, total := burst(t, fmt.Sprint("127.0.0.1:", port))
 			waits[i], totals[i] = append(waits[i], wait.Seconds()*1e3), append(totals[i], total.Seconds()*1e3)
 		}
 	}
-	const peer = "haproxy, one thread, TLS 1.3"
-	rows.Add("router_burst_wait_over_haproxy", bench.Median(waits[0]), "ms", peer, bench.Median(waits[1]),
-		fmt.Sprintf("the slowest request on an open connection while %d clients begin a handshake at once; median of 5", burstClients))
-	rows.Add("router_burst_over_haproxy", bench.Median(totals[0]), "ms", peer, bench.Median(totals[1]),
+	const against = "haproxy, one thread, TLS 1.3"
+	rows.Add("router_burst_wait_over_haproxy", bench.Median(waits[0]), "ms", against, bench.Median(waits[1]),
+		fmt.Sprintf("the slowest request on an open connection while %d clients begin a handshake at once; median of %d",
+			burstClients, bursts))
+	rows.Add("router_burst_over_haproxy", bench.Median(totals[0]), "ms", against, bench.Median(totals[1]),
 		"until all of these clients have an answer")
 }
 

@@ -54,10 +54,7 @@ func routers(t *testing.T, r *rack, rows *bench.Report) {
 	}
 	t.Cleanup(func() { reverse.Process.Kill(); reverse.Wait() })
 	router := routerPid(t, r)
-	socket, namespace := engineOf(t, r)
-	for _, line := range strings.Split(strings.TrimSpace(ctr(t, socket, "-n", namespace, "tasks", "ls")), "\n")[1:] {
-		pin(t, number(t, strings.Fields(line)[1]), 1)
-	}
+	pinContainers(t, r, 1)
 	ours, peer, plain := proxy{pid: router, url: fmt.Sprintf("http://web.shop.localhost:%d/", r.HTTP)}, proxy{pid: haproxy, url: fmt.Sprintf("http://web.shop.localhost:%d/", p[0])},
 		proxy{pid: reverse.Process.Pid, url: fmt.Sprintf("http://web.shop.localhost:%d/", p[2])}
 	oursTLS, peerTLS := proxy{pid: router, url: fmt.Sprintf("https://web.shop.localhost:%d/", r.HTTPS)}, proxy{pid: haproxy, url: fmt.Sprintf("https://web.shop.localhost:%d/", p[1])}
@@ -88,7 +85,6 @@ func routers(t *testing.T, r *rack, rows *bench.Report) {
 	rows.Add("router_tls_cpu_over_haproxy", bench.Median(oursTLS.cost), "us/req", "haproxy, one thread, TLS 1.3", bench.Median(peerTLS.cost), "same over TLS")
 	rows.Add("router_tls_p99_over_haproxy", bench.Median(oursTLS.p99), "ms", "haproxy, one thread, TLS 1.3", bench.Median(peerTLS.p99), "same, with the handshakes in the measured time; "+oursTLS.tails()+" against "+peerTLS.tails()+"; the goal is 1.25")
 	rows.Add("router_tls_open_p99_over_haproxy", bench.Median(oursOpen.p99), "ms", "haproxy, one thread, TLS 1.3", bench.Median(peerOpen.p99), "same, but wrk only opens its connections in the first second; "+oursOpen.tails()+" against "+peerOpen.tails())
-	handshakes(t, rows, r.HTTPS, p[1])
 	rows.Add("router_cpu_over_nethttp", bench.Median(ours.cost), "us/req", "httputil.ReverseProxy", bench.Median(plain.cost), "same, plain; p99 "+plain.tails())
 }
 
@@ -178,6 +174,14 @@ func pin(t *testing.T, pid, cpu int) {
 		for _, child := range bytes.Fields(children) {
 			pin(t, number(t, string(child)), cpu)
 		}
+	}
+}
+
+// pinContainers is pin for all containers of a rack.
+func pinContainers(t *testing.T, r *rack, cpu int) {
+	socket, namespace := engineOf(t, r)
+	for _, line := range strings.Split(strings.TrimSpace(ctr(t, socket, "-n", namespace, "tasks", "ls")), "\n")[1:] {
+		pin(t, number(t, strings.Fields(line)[1]), cpu)
 	}
 }
 

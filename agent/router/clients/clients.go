@@ -42,10 +42,16 @@ func (s *Set) Listener(l net.Listener) net.Listener {
 	return &listener{Listener: l, clients: s, closed: make(chan struct{})}
 }
 
+// TLSListener is Listener for clients that begin with a handshake. The first read of each waits for its turn.
+func (s *Set) TLSListener(l net.Listener, turns *sockets.Turns) net.Listener {
+	return &listener{Listener: l, clients: s, turns: turns, closed: make(chan struct{})}
+}
+
 // listener accepts connections for a Set.
 type listener struct {
 	net.Listener
 	clients *Set
+	turns   *sockets.Turns // nil without TLS
 	closed  chan struct{}
 	once    sync.Once
 }
@@ -69,7 +75,7 @@ func (l *listener) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	l.clients.open.Add(1)
-	from := &conn{Conn: socket, clients: l.clients}
+	from := &conn{Conn: socket, clients: l.clients, turns: l.turns}
 	if len(l.clients.cfg.Proxies) > 0 {
 		return l.clients.wrapProxyConn(from), nil
 	}

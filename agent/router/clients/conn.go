@@ -75,7 +75,19 @@ type conn struct {
 	clients *Set
 	last    atomic.Int64 // last change of the deadline, in Unix nanoseconds
 	gone    atomic.Bool
-	lingers atomic.Bool // see Linger
+	lingers atomic.Bool    // see Linger
+	turns   *sockets.Turns // nil after the first bytes
+}
+
+// Read implements net.Conn. To parse the first messages of many clients takes milliseconds. Without a turn, that would
+// hold up requests, and count as their time.
+func (c *conn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if turns := c.turns; turns != nil && n > 0 {
+		c.turns = nil
+		turns.Wait()
+	}
+	return n, err
 }
 
 // Linger makes Close wait for a client that may still be sending after it got its response. If the connection
