@@ -6,9 +6,10 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/api/pb"
 )
 
-// newImage is an image that a build on this node has pushed, and that will be deployed.
+// newImage is an image that will probably be deployed. A build on this node has pushed it, or the leader has named it.
 type newImage struct {
 	app      api.AppName
 	services []api.ServiceName
@@ -23,14 +24,21 @@ func (a *Agent) expect(n newImage) {
 	}
 }
 
+// expectUpcoming is expect for a message of the leader.
+func (a *Agent) expectUpcoming(m *pb.Upcoming) {
+	if image, err := pb.Unmarshal[api.Image](m.GetImage()); err == nil {
+		a.expect(newImage{api.AppName(m.GetApp()), []api.ServiceName{api.ServiceName(m.GetService())}, image})
+	}
+}
+
 // pullAhead begins to pull a new image if this node runs one of its services, because the next process of that service
-// will most likely be here too. The servers still have to make a release, and to place its processes. An image that
-// nobody needs in the end is collected like any other.
+// will most likely be here too. Hooks, an approval or the copies on other nodes may still come first. An image that
+// nobody needs in the end is collected like any other. A disk that fills up gets only what is needed.
 func (a *Agent) pullAhead(ctx context.Context, n newImage) {
 	runs := slices.ContainsFunc(a.Assignments(), func(as api.Assignment) bool {
 		return as.App == n.app && as.Kind == api.KindService && slices.Contains(n.services, as.Service)
 	})
-	if !runs {
+	if disk := a.lastDisk(); !runs || disk != nil && disk.Level.AtLeast(api.DiskFilling) {
 		return
 	}
 	a.spawned.Go(func() {

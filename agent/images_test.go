@@ -114,6 +114,10 @@ func TestNewImagesArePulledAhead(t *testing.T) {
 		}
 		a.pullAhead(t.Context(), n)
 	}
+	large := newImage{"shop", []api.ServiceName{"web"}, api.Image{Repository: "shop", Digest: "sha256:large"}}
+	engine.AddImage(large.image.Ref(), fake.Image{})
+	a.disk = &api.Disk{Level: api.DiskFilling}
+	a.pullAhead(t.Context(), large)
 	a.spawned.Wait()
 	list, err := engine.ListImages(t.Context())
 	if err != nil {

@@ -209,6 +209,8 @@ func (w *worker) receive(ctx context.Context, stream pb.Agents_AttachClient, age
 			if w.agent.cfg.Drains != nil {
 				w.agent.cfg.Drains(k.Drains)
 			}
+		case *pb.ServerMessage_Upcoming:
+			w.agent.expectUpcoming(k.Upcoming)
 		case *pb.ServerMessage_Acknowledged:
 			w.reports.acknowledge(k.Acknowledged)
 		case *pb.ServerMessage_Open:

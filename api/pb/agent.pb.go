@@ -516,6 +516,7 @@ type ServerMessage struct {
 	//	*ServerMessage_Servers
 	//	*ServerMessage_Drains
 	//	*ServerMessage_Isolation
+	//	*ServerMessage_Upcoming
 	Kind          isServerMessage_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -639,6 +640,15 @@ func (x *ServerMessage) GetIsolation() *Isolation {
 	return nil
 }
 
+func (x *ServerMessage) GetUpcoming() *Upcoming {
+	if x != nil {
+		if x, ok := x.Kind.(*ServerMessage_Upcoming); ok {
+			return x.Upcoming
+		}
+	}
+	return nil
+}
+
 type isServerMessage_Kind interface {
 	isServerMessage_Kind()
 }
@@ -679,6 +689,10 @@ type ServerMessage_Isolation struct {
 	Isolation *Isolation `protobuf:"bytes,12,opt,name=isolation,proto3,oneof"`
 }
 
+type ServerMessage_Upcoming struct {
+	Upcoming *Upcoming `protobuf:"bytes,13,opt,name=upcoming,proto3,oneof"`
+}
+
 func (*ServerMessage_Assignments) isServerMessage_Kind() {}
 
 func (*ServerMessage_Routes) isServerMessage_Kind() {}
@@ -697,6 +711,69 @@ func (*ServerMessage_Drains) isServerMessage_Kind() {}
 
 func (*ServerMessage_Isolation) isServerMessage_Kind() {}
 
+func (*ServerMessage_Upcoming) isServerMessage_Kind() {}
+
+// Upcoming is an image that will probably replace that of a service on the node. It may get lost, or come twice.
+type Upcoming struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
+	Service       string                 `protobuf:"bytes,2,opt,name=service,proto3" json:"service,omitempty"`
+	Image         []byte                 `protobuf:"bytes,3,opt,name=image,proto3" json:"image,omitempty"` // api.Image
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Upcoming) Reset() {
+	*x = Upcoming{}
+	mi := &file_agent_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Upcoming) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Upcoming) ProtoMessage() {}
+
+func (x *Upcoming) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Upcoming.ProtoReflect.Descriptor instead.
+func (*Upcoming) Descriptor() ([]byte, []int) {
+	return file_agent_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Upcoming) GetApp() string {
+	if x != nil {
+		return x.App
+	}
+	return ""
+}
+
+func (x *Upcoming) GetService() string {
+	if x != nil {
+		return x.Service
+	}
+	return ""
+}
+
+func (x *Upcoming) GetImage() []byte {
+	if x != nil {
+		return x.Image
+	}
+	return nil
+}
+
 // AssignmentSet is the whole truth for the node. As a change, it replaces and adds assignments, and
 // takes away those that are gone.
 type AssignmentSet struct {
@@ -711,7 +788,7 @@ type AssignmentSet struct {
 
 func (x *AssignmentSet) Reset() {
 	*x = AssignmentSet{}
-	mi := &file_agent_proto_msgTypes[7]
+	mi := &file_agent_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -723,7 +800,7 @@ func (x *AssignmentSet) String() string {
 func (*AssignmentSet) ProtoMessage() {}
 
 func (x *AssignmentSet) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[7]
+	mi := &file_agent_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -736,7 +813,7 @@ func (x *AssignmentSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignmentSet.ProtoReflect.Descriptor instead.
 func (*AssignmentSet) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{7}
+	return file_agent_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *AssignmentSet) GetVersion() uint64 {
@@ -779,7 +856,7 @@ type Routes struct {
 
 func (x *Routes) Reset() {
 	*x = Routes{}
-	mi := &file_agent_proto_msgTypes[8]
+	mi := &file_agent_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -791,7 +868,7 @@ func (x *Routes) String() string {
 func (*Routes) ProtoMessage() {}
 
 func (x *Routes) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[8]
+	mi := &file_agent_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -804,7 +881,7 @@ func (x *Routes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Routes.ProtoReflect.Descriptor instead.
 func (*Routes) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{8}
+	return file_agent_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Routes) GetVersion() uint64 {
@@ -841,7 +918,7 @@ type Names struct {
 
 func (x *Names) Reset() {
 	*x = Names{}
-	mi := &file_agent_proto_msgTypes[9]
+	mi := &file_agent_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -853,7 +930,7 @@ func (x *Names) String() string {
 func (*Names) ProtoMessage() {}
 
 func (x *Names) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[9]
+	mi := &file_agent_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -866,7 +943,7 @@ func (x *Names) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Names.ProtoReflect.Descriptor instead.
 func (*Names) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{9}
+	return file_agent_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Names) GetChange() bool {
@@ -902,7 +979,7 @@ type Name struct {
 
 func (x *Name) Reset() {
 	*x = Name{}
-	mi := &file_agent_proto_msgTypes[10]
+	mi := &file_agent_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -914,7 +991,7 @@ func (x *Name) String() string {
 func (*Name) ProtoMessage() {}
 
 func (x *Name) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[10]
+	mi := &file_agent_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -927,7 +1004,7 @@ func (x *Name) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Name.ProtoReflect.Descriptor instead.
 func (*Name) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{10}
+	return file_agent_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Name) GetName() string {
@@ -964,7 +1041,7 @@ type Peers struct {
 
 func (x *Peers) Reset() {
 	*x = Peers{}
-	mi := &file_agent_proto_msgTypes[11]
+	mi := &file_agent_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -976,7 +1053,7 @@ func (x *Peers) String() string {
 func (*Peers) ProtoMessage() {}
 
 func (x *Peers) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[11]
+	mi := &file_agent_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -989,7 +1066,7 @@ func (x *Peers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Peers.ProtoReflect.Descriptor instead.
 func (*Peers) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{11}
+	return file_agent_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Peers) GetChange() bool {
@@ -1022,7 +1099,7 @@ type PeerList struct {
 
 func (x *PeerList) Reset() {
 	*x = PeerList{}
-	mi := &file_agent_proto_msgTypes[12]
+	mi := &file_agent_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1034,7 +1111,7 @@ func (x *PeerList) String() string {
 func (*PeerList) ProtoMessage() {}
 
 func (x *PeerList) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[12]
+	mi := &file_agent_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1047,7 +1124,7 @@ func (x *PeerList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerList.ProtoReflect.Descriptor instead.
 func (*PeerList) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{12}
+	return file_agent_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *PeerList) GetPeer() []*Peer {
@@ -1071,7 +1148,7 @@ type Peer struct {
 
 func (x *Peer) Reset() {
 	*x = Peer{}
-	mi := &file_agent_proto_msgTypes[13]
+	mi := &file_agent_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1083,7 +1160,7 @@ func (x *Peer) String() string {
 func (*Peer) ProtoMessage() {}
 
 func (x *Peer) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[13]
+	mi := &file_agent_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1096,7 +1173,7 @@ func (x *Peer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Peer.ProtoReflect.Descriptor instead.
 func (*Peer) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{13}
+	return file_agent_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Peer) GetNode() string {
@@ -1152,7 +1229,7 @@ type Isolation struct {
 
 func (x *Isolation) Reset() {
 	*x = Isolation{}
-	mi := &file_agent_proto_msgTypes[14]
+	mi := &file_agent_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1164,7 +1241,7 @@ func (x *Isolation) String() string {
 func (*Isolation) ProtoMessage() {}
 
 func (x *Isolation) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[14]
+	mi := &file_agent_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1177,7 +1254,7 @@ func (x *Isolation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Isolation.ProtoReflect.Descriptor instead.
 func (*Isolation) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{14}
+	return file_agent_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Isolation) GetPolicy() []byte {
@@ -1204,7 +1281,7 @@ type Servers struct {
 
 func (x *Servers) Reset() {
 	*x = Servers{}
-	mi := &file_agent_proto_msgTypes[15]
+	mi := &file_agent_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1216,7 +1293,7 @@ func (x *Servers) String() string {
 func (*Servers) ProtoMessage() {}
 
 func (x *Servers) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[15]
+	mi := &file_agent_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1229,7 +1306,7 @@ func (x *Servers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Servers.ProtoReflect.Descriptor instead.
 func (*Servers) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{15}
+	return file_agent_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Servers) GetServer() []*ServerAddress {
@@ -1249,7 +1326,7 @@ type Drains struct {
 
 func (x *Drains) Reset() {
 	*x = Drains{}
-	mi := &file_agent_proto_msgTypes[16]
+	mi := &file_agent_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1261,7 +1338,7 @@ func (x *Drains) String() string {
 func (*Drains) ProtoMessage() {}
 
 func (x *Drains) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[16]
+	mi := &file_agent_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1274,7 +1351,7 @@ func (x *Drains) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drains.ProtoReflect.Descriptor instead.
 func (*Drains) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{16}
+	return file_agent_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Drains) GetDrain() [][]byte {
@@ -1294,7 +1371,7 @@ type ServerAddress struct {
 
 func (x *ServerAddress) Reset() {
 	*x = ServerAddress{}
-	mi := &file_agent_proto_msgTypes[17]
+	mi := &file_agent_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1306,7 +1383,7 @@ func (x *ServerAddress) String() string {
 func (*ServerAddress) ProtoMessage() {}
 
 func (x *ServerAddress) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[17]
+	mi := &file_agent_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1319,7 +1396,7 @@ func (x *ServerAddress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerAddress.ProtoReflect.Descriptor instead.
 func (*ServerAddress) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{17}
+	return file_agent_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ServerAddress) GetAddr() string {
@@ -1345,7 +1422,7 @@ type FetchSourceRequest struct {
 
 func (x *FetchSourceRequest) Reset() {
 	*x = FetchSourceRequest{}
-	mi := &file_agent_proto_msgTypes[18]
+	mi := &file_agent_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1357,7 +1434,7 @@ func (x *FetchSourceRequest) String() string {
 func (*FetchSourceRequest) ProtoMessage() {}
 
 func (x *FetchSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[18]
+	mi := &file_agent_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1370,7 +1447,7 @@ func (x *FetchSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchSourceRequest.ProtoReflect.Descriptor instead.
 func (*FetchSourceRequest) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{18}
+	return file_agent_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *FetchSourceRequest) GetDigest() string {
@@ -1389,7 +1466,7 @@ type Chunk struct {
 
 func (x *Chunk) Reset() {
 	*x = Chunk{}
-	mi := &file_agent_proto_msgTypes[19]
+	mi := &file_agent_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1401,7 +1478,7 @@ func (x *Chunk) String() string {
 func (*Chunk) ProtoMessage() {}
 
 func (x *Chunk) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[19]
+	mi := &file_agent_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1414,7 +1491,7 @@ func (x *Chunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Chunk.ProtoReflect.Descriptor instead.
 func (*Chunk) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{19}
+	return file_agent_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Chunk) GetData() []byte {
@@ -1433,7 +1510,7 @@ type IssueCertificateRequest struct {
 
 func (x *IssueCertificateRequest) Reset() {
 	*x = IssueCertificateRequest{}
-	mi := &file_agent_proto_msgTypes[20]
+	mi := &file_agent_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1445,7 +1522,7 @@ func (x *IssueCertificateRequest) String() string {
 func (*IssueCertificateRequest) ProtoMessage() {}
 
 func (x *IssueCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[20]
+	mi := &file_agent_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1458,7 +1535,7 @@ func (x *IssueCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueCertificateRequest.ProtoReflect.Descriptor instead.
 func (*IssueCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{20}
+	return file_agent_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *IssueCertificateRequest) GetHost() []string {
@@ -1477,7 +1554,7 @@ type GetCertificateRequest struct {
 
 func (x *GetCertificateRequest) Reset() {
 	*x = GetCertificateRequest{}
-	mi := &file_agent_proto_msgTypes[21]
+	mi := &file_agent_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1489,7 +1566,7 @@ func (x *GetCertificateRequest) String() string {
 func (*GetCertificateRequest) ProtoMessage() {}
 
 func (x *GetCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[21]
+	mi := &file_agent_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1502,7 +1579,7 @@ func (x *GetCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCertificateRequest.ProtoReflect.Descriptor instead.
 func (*GetCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{21}
+	return file_agent_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *GetCertificateRequest) GetId() string {
@@ -1521,7 +1598,7 @@ type IssueCertificateReply struct {
 
 func (x *IssueCertificateReply) Reset() {
 	*x = IssueCertificateReply{}
-	mi := &file_agent_proto_msgTypes[22]
+	mi := &file_agent_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1533,7 +1610,7 @@ func (x *IssueCertificateReply) String() string {
 func (*IssueCertificateReply) ProtoMessage() {}
 
 func (x *IssueCertificateReply) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[22]
+	mi := &file_agent_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1546,7 +1623,7 @@ func (x *IssueCertificateReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueCertificateReply.ProtoReflect.Descriptor instead.
 func (*IssueCertificateReply) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{22}
+	return file_agent_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *IssueCertificateReply) GetPem() []byte {
@@ -1598,7 +1675,7 @@ const file_agent_proto_rawDesc = "" +
 	"\aprocess\x18\x02 \x03(\v2!.slipway.v1.Statuses.ProcessEntryR\aprocess\x1a:\n" +
 	"\fProcessEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\xbe\x03\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\xf2\x03\n" +
 	"\rServerMessage\x12=\n" +
 	"\vassignments\x18\x01 \x01(\v2\x19.slipway.v1.AssignmentSetH\x00R\vassignments\x12,\n" +
 	"\x06routes\x18\x02 \x01(\v2\x12.slipway.v1.RoutesH\x00R\x06routes\x12&\n" +
@@ -1608,8 +1685,13 @@ const file_agent_proto_rawDesc = "" +
 	"\x05peers\x18\x06 \x01(\v2\x11.slipway.v1.PeersH\x00R\x05peers\x12/\n" +
 	"\aservers\x18\a \x01(\v2\x13.slipway.v1.ServersH\x00R\aservers\x12,\n" +
 	"\x06drains\x18\b \x01(\v2\x12.slipway.v1.DrainsH\x00R\x06drains\x125\n" +
-	"\tisolation\x18\f \x01(\v2\x15.slipway.v1.IsolationH\x00R\tisolationB\x06\n" +
-	"\x04kind\"u\n" +
+	"\tisolation\x18\f \x01(\v2\x15.slipway.v1.IsolationH\x00R\tisolation\x122\n" +
+	"\bupcoming\x18\r \x01(\v2\x14.slipway.v1.UpcomingH\x00R\bupcomingB\x06\n" +
+	"\x04kind\"L\n" +
+	"\bUpcoming\x12\x10\n" +
+	"\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n" +
+	"\aservice\x18\x02 \x01(\tR\aservice\x12\x14\n" +
+	"\x05image\x18\x03 \x01(\fR\x05image\"u\n" +
 	"\rAssignmentSet\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x1e\n" +
 	"\n" +
@@ -1686,7 +1768,7 @@ func file_agent_proto_rawDescGZIP() []byte {
 }
 
 var file_agent_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_agent_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_agent_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_agent_proto_goTypes = []any{
 	(ShutDownRequest_Step)(0),       // 0: slipway.v1.ShutDownRequest.Step
 	(*ShutDownRequest)(nil),         // 1: slipway.v1.ShutDownRequest
@@ -1696,61 +1778,63 @@ var file_agent_proto_goTypes = []any{
 	(*AgentMessage)(nil),            // 5: slipway.v1.AgentMessage
 	(*Statuses)(nil),                // 6: slipway.v1.Statuses
 	(*ServerMessage)(nil),           // 7: slipway.v1.ServerMessage
-	(*AssignmentSet)(nil),           // 8: slipway.v1.AssignmentSet
-	(*Routes)(nil),                  // 9: slipway.v1.Routes
-	(*Names)(nil),                   // 10: slipway.v1.Names
-	(*Name)(nil),                    // 11: slipway.v1.Name
-	(*Peers)(nil),                   // 12: slipway.v1.Peers
-	(*PeerList)(nil),                // 13: slipway.v1.PeerList
-	(*Peer)(nil),                    // 14: slipway.v1.Peer
-	(*Isolation)(nil),               // 15: slipway.v1.Isolation
-	(*Servers)(nil),                 // 16: slipway.v1.Servers
-	(*Drains)(nil),                  // 17: slipway.v1.Drains
-	(*ServerAddress)(nil),           // 18: slipway.v1.ServerAddress
-	(*FetchSourceRequest)(nil),      // 19: slipway.v1.FetchSourceRequest
-	(*Chunk)(nil),                   // 20: slipway.v1.Chunk
-	(*IssueCertificateRequest)(nil), // 21: slipway.v1.IssueCertificateRequest
-	(*GetCertificateRequest)(nil),   // 22: slipway.v1.GetCertificateRequest
-	(*IssueCertificateReply)(nil),   // 23: slipway.v1.IssueCertificateReply
-	nil,                             // 24: slipway.v1.Statuses.ProcessEntry
-	(*Open)(nil),                    // 25: slipway.v1.Open
-	(*Frame)(nil),                   // 26: slipway.v1.Frame
+	(*Upcoming)(nil),                // 8: slipway.v1.Upcoming
+	(*AssignmentSet)(nil),           // 9: slipway.v1.AssignmentSet
+	(*Routes)(nil),                  // 10: slipway.v1.Routes
+	(*Names)(nil),                   // 11: slipway.v1.Names
+	(*Name)(nil),                    // 12: slipway.v1.Name
+	(*Peers)(nil),                   // 13: slipway.v1.Peers
+	(*PeerList)(nil),                // 14: slipway.v1.PeerList
+	(*Peer)(nil),                    // 15: slipway.v1.Peer
+	(*Isolation)(nil),               // 16: slipway.v1.Isolation
+	(*Servers)(nil),                 // 17: slipway.v1.Servers
+	(*Drains)(nil),                  // 18: slipway.v1.Drains
+	(*ServerAddress)(nil),           // 19: slipway.v1.ServerAddress
+	(*FetchSourceRequest)(nil),      // 20: slipway.v1.FetchSourceRequest
+	(*Chunk)(nil),                   // 21: slipway.v1.Chunk
+	(*IssueCertificateRequest)(nil), // 22: slipway.v1.IssueCertificateRequest
+	(*GetCertificateRequest)(nil),   // 23: slipway.v1.GetCertificateRequest
+	(*IssueCertificateReply)(nil),   // 24: slipway.v1.IssueCertificateReply
+	nil,                             // 25: slipway.v1.Statuses.ProcessEntry
+	(*Open)(nil),                    // 26: slipway.v1.Open
+	(*Frame)(nil),                   // 27: slipway.v1.Frame
 }
 var file_agent_proto_depIdxs = []int32{
 	0,  // 0: slipway.v1.ShutDownRequest.step:type_name -> slipway.v1.ShutDownRequest.Step
 	6,  // 1: slipway.v1.AgentMessage.statuses:type_name -> slipway.v1.Statuses
-	24, // 2: slipway.v1.Statuses.process:type_name -> slipway.v1.Statuses.ProcessEntry
-	8,  // 3: slipway.v1.ServerMessage.assignments:type_name -> slipway.v1.AssignmentSet
-	9,  // 4: slipway.v1.ServerMessage.routes:type_name -> slipway.v1.Routes
-	25, // 5: slipway.v1.ServerMessage.open:type_name -> slipway.v1.Open
-	10, // 6: slipway.v1.ServerMessage.names:type_name -> slipway.v1.Names
-	12, // 7: slipway.v1.ServerMessage.peers:type_name -> slipway.v1.Peers
-	16, // 8: slipway.v1.ServerMessage.servers:type_name -> slipway.v1.Servers
-	17, // 9: slipway.v1.ServerMessage.drains:type_name -> slipway.v1.Drains
-	15, // 10: slipway.v1.ServerMessage.isolation:type_name -> slipway.v1.Isolation
-	11, // 11: slipway.v1.Names.name:type_name -> slipway.v1.Name
-	14, // 12: slipway.v1.PeerList.peer:type_name -> slipway.v1.Peer
-	10, // 13: slipway.v1.Isolation.addresses:type_name -> slipway.v1.Names
-	18, // 14: slipway.v1.Servers.server:type_name -> slipway.v1.ServerAddress
-	3,  // 15: slipway.v1.Agents.Register:input_type -> slipway.v1.RegisterRequest
-	5,  // 16: slipway.v1.Agents.Attach:input_type -> slipway.v1.AgentMessage
-	26, // 17: slipway.v1.Agents.Tunnel:input_type -> slipway.v1.Frame
-	19, // 18: slipway.v1.Agents.FetchSource:input_type -> slipway.v1.FetchSourceRequest
-	21, // 19: slipway.v1.Agents.IssueCertificate:input_type -> slipway.v1.IssueCertificateRequest
-	22, // 20: slipway.v1.Agents.GetCertificate:input_type -> slipway.v1.GetCertificateRequest
-	1,  // 21: slipway.v1.Agents.ShutDown:input_type -> slipway.v1.ShutDownRequest
-	4,  // 22: slipway.v1.Agents.Register:output_type -> slipway.v1.RegisterReply
-	7,  // 23: slipway.v1.Agents.Attach:output_type -> slipway.v1.ServerMessage
-	26, // 24: slipway.v1.Agents.Tunnel:output_type -> slipway.v1.Frame
-	20, // 25: slipway.v1.Agents.FetchSource:output_type -> slipway.v1.Chunk
-	23, // 26: slipway.v1.Agents.IssueCertificate:output_type -> slipway.v1.IssueCertificateReply
-	23, // 27: slipway.v1.Agents.GetCertificate:output_type -> slipway.v1.IssueCertificateReply
-	2,  // 28: slipway.v1.Agents.ShutDown:output_type -> slipway.v1.ShutDownReply
-	22, // [22:29] is the sub-list for method output_type
-	15, // [15:22] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	25, // 2: slipway.v1.Statuses.process:type_name -> slipway.v1.Statuses.ProcessEntry
+	9,  // 3: slipway.v1.ServerMessage.assignments:type_name -> slipway.v1.AssignmentSet
+	10, // 4: slipway.v1.ServerMessage.routes:type_name -> slipway.v1.Routes
+	26, // 5: slipway.v1.ServerMessage.open:type_name -> slipway.v1.Open
+	11, // 6: slipway.v1.ServerMessage.names:type_name -> slipway.v1.Names
+	13, // 7: slipway.v1.ServerMessage.peers:type_name -> slipway.v1.Peers
+	17, // 8: slipway.v1.ServerMessage.servers:type_name -> slipway.v1.Servers
+	18, // 9: slipway.v1.ServerMessage.drains:type_name -> slipway.v1.Drains
+	16, // 10: slipway.v1.ServerMessage.isolation:type_name -> slipway.v1.Isolation
+	8,  // 11: slipway.v1.ServerMessage.upcoming:type_name -> slipway.v1.Upcoming
+	12, // 12: slipway.v1.Names.name:type_name -> slipway.v1.Name
+	15, // 13: slipway.v1.PeerList.peer:type_name -> slipway.v1.Peer
+	11, // 14: slipway.v1.Isolation.addresses:type_name -> slipway.v1.Names
+	19, // 15: slipway.v1.Servers.server:type_name -> slipway.v1.ServerAddress
+	3,  // 16: slipway.v1.Agents.Register:input_type -> slipway.v1.RegisterRequest
+	5,  // 17: slipway.v1.Agents.Attach:input_type -> slipway.v1.AgentMessage
+	27, // 18: slipway.v1.Agents.Tunnel:input_type -> slipway.v1.Frame
+	20, // 19: slipway.v1.Agents.FetchSource:input_type -> slipway.v1.FetchSourceRequest
+	22, // 20: slipway.v1.Agents.IssueCertificate:input_type -> slipway.v1.IssueCertificateRequest
+	23, // 21: slipway.v1.Agents.GetCertificate:input_type -> slipway.v1.GetCertificateRequest
+	1,  // 22: slipway.v1.Agents.ShutDown:input_type -> slipway.v1.ShutDownRequest
+	4,  // 23: slipway.v1.Agents.Register:output_type -> slipway.v1.RegisterReply
+	7,  // 24: slipway.v1.Agents.Attach:output_type -> slipway.v1.ServerMessage
+	27, // 25: slipway.v1.Agents.Tunnel:output_type -> slipway.v1.Frame
+	21, // 26: slipway.v1.Agents.FetchSource:output_type -> slipway.v1.Chunk
+	24, // 27: slipway.v1.Agents.IssueCertificate:output_type -> slipway.v1.IssueCertificateReply
+	24, // 28: slipway.v1.Agents.GetCertificate:output_type -> slipway.v1.IssueCertificateReply
+	2,  // 29: slipway.v1.Agents.ShutDown:output_type -> slipway.v1.ShutDownReply
+	23, // [23:30] is the sub-list for method output_type
+	16, // [16:23] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_agent_proto_init() }
@@ -1774,6 +1858,7 @@ func file_agent_proto_init() {
 		(*ServerMessage_Servers)(nil),
 		(*ServerMessage_Drains)(nil),
 		(*ServerMessage_Isolation)(nil),
+		(*ServerMessage_Upcoming)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -1781,7 +1866,7 @@ func file_agent_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_agent_proto_rawDesc), len(file_agent_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   24,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

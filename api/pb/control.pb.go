@@ -8818,14 +8818,15 @@ type Open struct {
 	Tty           bool                   `protobuf:"varint,6,opt,name=tty,proto3" json:"tty,omitempty"`
 	Rows          uint32                 `protobuf:"varint,7,opt,name=rows,proto3" json:"rows,omitempty"`
 	Cols          uint32                 `protobuf:"varint,8,opt,name=cols,proto3" json:"cols,omitempty"`
-	Path          string                 `protobuf:"bytes,9,opt,name=path,proto3" json:"path,omitempty"`               // of copies: a file or directory in the process; stdin/stdout carry a tar
-	Query         []byte                 `protobuf:"bytes,10,opt,name=query,proto3" json:"query,omitempty"`            // api.LogQuery, for logs; the name of the drain to test, for drains; history.Query, for metrics
-	Node          string                 `protobuf:"bytes,11,opt,name=node,proto3" json:"node,omitempty"`              // set by the server
-	Id            string                 `protobuf:"bytes,12,opt,name=id,proto3" json:"id,omitempty"`                  // of the stream, set by the server
-	Stdin         bool                   `protobuf:"varint,13,opt,name=stdin,proto3" json:"stdin,omitempty"`           // whether stdin frames will come
-	Port          uint32                 `protobuf:"varint,14,opt,name=port,proto3" json:"port,omitempty"`             // of proxy: what to connect to
-	Entrypoint    bool                   `protobuf:"varint,15,opt,name=entrypoint,proto3" json:"entrypoint,omitempty"` // of exec: run the command through the entrypoint of the image
-	Packed        bool                   `protobuf:"varint,16,opt,name=packed,proto3" json:"packed,omitempty"`         // whether the client reads packed frames
+	Path          string                 `protobuf:"bytes,9,opt,name=path,proto3" json:"path,omitempty"`                           // of copies: a file or directory in the process; stdin/stdout carry a tar
+	Query         []byte                 `protobuf:"bytes,10,opt,name=query,proto3" json:"query,omitempty"`                        // api.LogQuery, for logs; the name of the drain to test, for drains; history.Query, for metrics
+	Node          string                 `protobuf:"bytes,11,opt,name=node,proto3" json:"node,omitempty"`                          // set by the server
+	Id            string                 `protobuf:"bytes,12,opt,name=id,proto3" json:"id,omitempty"`                              // of the stream, set by the server
+	Stdin         bool                   `protobuf:"varint,13,opt,name=stdin,proto3" json:"stdin,omitempty"`                       // whether stdin frames will come
+	Port          uint32                 `protobuf:"varint,14,opt,name=port,proto3" json:"port,omitempty"`                         // of proxy: what to connect to
+	Entrypoint    bool                   `protobuf:"varint,15,opt,name=entrypoint,proto3" json:"entrypoint,omitempty"`             // of exec: run the command through the entrypoint of the image
+	Packed        bool                   `protobuf:"varint,16,opt,name=packed,proto3" json:"packed,omitempty"`                     // whether the client reads packed frames
+	GatherMs      uint32                 `protobuf:"varint,17,opt,name=gather_ms,json=gatherMs,proto3" json:"gather_ms,omitempty"` // of proxy: how long the node may let small writes of the process add up
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8970,6 +8971,13 @@ func (x *Open) GetPacked() bool {
 		return x.Packed
 	}
 	return false
+}
+
+func (x *Open) GetGatherMs() uint32 {
+	if x != nil {
+		return x.GatherMs
+	}
+	return 0
 }
 
 type Resize struct {
@@ -9841,7 +9849,7 @@ const file_control_proto_rawDesc = "" +
 	" \x01(\bH\x00R\x05ready\x12\x18\n" +
 	"\x06answer\x18\v \x01(\fH\x00R\x06answer\x12\x18\n" +
 	"\x06packed\x18\f \x01(\fH\x00R\x06packedB\x06\n" +
-	"\x04kind\"\xe4\x02\n" +
+	"\x04kind\"\x81\x03\n" +
 	"\x04Open\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03app\x18\x02 \x01(\tR\x03app\x12\x18\n" +
@@ -9861,7 +9869,8 @@ const file_control_proto_rawDesc = "" +
 	"\n" +
 	"entrypoint\x18\x0f \x01(\bR\n" +
 	"entrypoint\x12\x16\n" +
-	"\x06packed\x18\x10 \x01(\bR\x06packed\"0\n" +
+	"\x06packed\x18\x10 \x01(\bR\x06packed\x12\x1b\n" +
+	"\tgather_ms\x18\x11 \x01(\rR\bgatherMs\"0\n" +
 	"\x06Resize\x12\x12\n" +
 	"\x04rows\x18\x01 \x01(\rR\x04rows\x12\x12\n" +
 	"\x04cols\x18\x02 \x01(\rR\x04cols\"\x1a\n" +

@@ -31,35 +31,44 @@ import (
 var (
 	imageMB     = flag.Int64("image-mb", 1000, "the size of the files in the image of TestBenchImage")
 	imageRounds = flag.Int("image-rounds", 1, "how often TestBenchImage measures")
-	imageBeside = flag.String("image-beside", "", "a directory with other programs, which TestBenchImage measures too")
 )
 
 const imageLayers, imageNodes = 5, 3
 
 // TestBenchImage measures a large image from its promotion until a copy on each of three nodes has answered. The floor
-// copies its layers three times with cp and unpacks them with tar, without a network, checksums or containers.
+// copies its layers three times with cp and unpacks them with tar, without a network, checksums or containers. Then
+// that image replaces a small one, at once and after a wait.
 func TestBenchImage(t *testing.T) {
 	report := bench.To(t, "SLIPWAY_BENCH_IMAGE")
 	large := newLargeImage(t)
-	var ours, others, floors []float64
+	var ours, floors []float64
 	for range *imageRounds {
 		floors = append(floors, large.copyAndUnpack(t))
-		t.Logf("cp and tar: %.1f s", floors[len(floors)-1])
-		t.Run("rack", func(t *testing.T) { ours = append(ours, large.promote(t, "")) })
-		if *imageBeside != "" {
-			t.Run("beside", func(t *testing.T) { others = append(others, large.promote(t, *imageBeside)) })
-		}
+		t.Run("new", func(t *testing.T) {
+			app := large.newApp(t)
+			app.build("large")
+			ours = append(ours, app.promote("large", imageNodes))
+		})
 	}
 	if t.Failed() {
 		return
 	}
-	const floor = "cp and tar, three times at once"
-	report.Add("image_over_unpacking", bench.Median(ours), "s", floor, bench.Median(floors),
+	pull := bench.Median(ours)
+	report.Add("image_over_unpacking", pull, "s", "cp and tar, three times at once", bench.Median(floors),
 		fmt.Sprintf("%d MB in %d files, %d MB with zstd, until three nodes answer; in turns %.1f and %.1f",
 			*imageMB, large.files, large.packed/1e6, ours, floors))
-	if others != nil {
-		report.Add("image_beside", bench.Median(others), "s", floor, bench.Median(floors), fmt.Sprintf("%.1f", others))
+	replace := func(name string, wait float64, note string) {
+		t.Run(name, func(t *testing.T) {
+			app := large.newApp(t)
+			app.build("busybox")
+			app.Must("releases", "promote", "-a", "large")
+			app.build("large")
+			time.Sleep(time.Duration(wait * float64(time.Second))) // for an approval, or the tests of a pipeline
+			report.Add(name, app.promote("large", 1), "s", "the whole pull", pull, note)
+		})
 	}
+	replace("image_after_build", 0, "from the end of the build to the first answer of the new image")
+	replace("image_after_wait", pull, "the same from a promotion that comes as long after the build as the whole pull takes")
 }
 
 // largeImage is busybox with copies of Go's own directory: sources, test data and programs.
@@ -144,48 +153,62 @@ func (l *largeImage) copyAndUnpack(t *testing.T) float64 {
 	return time.Since(began).Seconds()
 }
 
-// promote returns the seconds that a new rack takes, with the programs of a directory or else the present ones.
-func (l *largeImage) promote(t *testing.T, bin string) float64 {
-	r := start(t, bin, 1, imageNodes)
+// largeApp is an app in a new rack, whose registry has the large image and busybox.
+type largeApp struct{ *rack }
+
+func (l *largeImage) newApp(t *testing.T) largeApp {
+	r := start(t, "", 1, imageNodes)
+	r.BaseImages("busybox")
 	registry, err := r.Registry()
 	r.check(err)
 	_, err = images.Push(t.Context(), registry, "library/large:latest", l.Image)
 	r.check(err)
 	r.Must("apps", "create", "large")
-	r.Must("build", "-a", "large", r.source(fmt.Sprintf(`services:
-  web:
-    image: large
-    command: mkdir /www && hostname >/www/index.html && exec httpd -f -p 8000 -h /www
-    port: 8000
-    scale: {count: %d}
-`, imageNodes)))
-	web := rig.HTTP(r.Nodes()[0].Host.Addr().String())
-	defer web.CloseIdleConnections()
 	syscall.Sync()
+	return largeApp{r}
+}
+
+// build makes a release whose copies answer with the name of their image, and their own.
+func (a largeApp) build(image string) {
+	a.Must("build", "-a", "large", a.source(fmt.Sprintf(`services:
+  web:
+    image: %s
+    command: mkdir /www && echo %[1]s $(hostname) >/www/index.html && exec httpd -f -p 8000 -h /www
+    port: 8000
+    init: true
+    scale: {count: %d}
+`, image, imageNodes)))
+}
+
+// promote returns the seconds until some copies of an image have answered, which must be on different nodes.
+func (a largeApp) promote(image string, copies int) float64 {
+	web := rig.HTTP(a.Nodes()[0].Host.Addr().String())
+	defer web.CloseIdleConnections()
 	began, answered := time.Now(), map[string]bool{}
-	r.Must("releases", "promote", "--wait=false", "-a", "large")
-	for pace := time.Tick(20 * time.Millisecond); len(answered) < imageNodes; <-pace {
+	a.Must("releases", "promote", "--wait=false", "-a", "large")
+	for pace := time.Tick(20 * time.Millisecond); len(answered) < copies; <-pace {
 		if time.Since(began) > 4*time.Minute {
-			t.Fatalf("only these copies answer: %v", answered)
+			a.T.Fatalf("only these copies answer: %v", answered)
 		}
-		if answer, err := web.Get(fmt.Sprintf("https://web.large.%s:%d/", rig.Domain, r.HTTPS)); err == nil {
+		if answer, err := web.Get(fmt.Sprintf("https://web.large.%s:%d/", rig.Domain, a.HTTPS)); err == nil {
 			name, err := io.ReadAll(answer.Body)
-			if answer.Body.Close(); err == nil && answer.StatusCode == http.StatusOK {
+			answer.Body.Close()
+			if err == nil && answer.StatusCode == http.StatusOK && strings.HasPrefix(string(name), image) {
 				answered[string(name)] = true
 			}
 		}
 	}
 	took := time.Since(began).Seconds()
-	list, err := r.Processes(t.Context(), client.ProcessFilter{App: "large", Service: "web"})
-	r.check(err)
+	list, err := a.Processes(a.T.Context(), client.ProcessFilter{App: "large", Service: "web"})
+	a.check(err)
 	nodes := map[string]bool{}
 	for _, p := range list {
 		nodes[string(p.Node)] = true
 	}
 	if len(nodes) != imageNodes {
-		t.Errorf("the copies run on %v", nodes)
+		a.T.Errorf("the copies run on %v", nodes)
 	}
-	t.Logf("%.1f s; the peak of an agent is %.0f MB", took, r.peak(r.Nodes()[0]))
+	a.T.Logf("%.1f s; the peak of an agent is %.0f MB", took, a.peak(a.Nodes()[0]))
 	return took
 }
 

@@ -228,6 +228,7 @@ type session struct {
 	peers, names digest        // digests of its tables when it attached
 	wake         chan struct{} // capacity 1: something may have changed
 	stale        atomic.Bool   // the assignments may have changed, and not only documents
+	upcoming     chan *pb.ServerMessage
 
 	mu sync.Mutex // guards stream.Send
 
@@ -278,7 +279,8 @@ func (s *Server) Attach(stream pb.Agents_AttachServer) error {
 	defer cancel(nil)
 	c := &session{node: node, stream: stream, socket: askMachine(ctx, s.cfg.Now()), end: func() { cancel(nil) },
 		changes: first.GetChanges(), peers: digest(first.GetPeers()), names: digest(first.GetNames()),
-		wake: make(chan struct{}, 1), isolates: first.GetIsolation(), routeChanges: first.GetRouteChanges()}
+		wake: make(chan struct{}, 1), isolates: first.GetIsolation(), routeChanges: first.GetRouteChanges(),
+		upcoming: make(chan *pb.ServerMessage, upcomingMax)}
 	s.mu.Lock()
 	if c.docs = s.docs; c.docs == nil {
 		s.mu.Unlock()

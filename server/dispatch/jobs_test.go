@@ -123,7 +123,12 @@ func TestCopiesPassTasks(t *testing.T) {
 		if n := told(); n > nodes/2 || !all[nodes-1].stale.Load() || !all[nodes-2].stale.Load() {
 			t.Errorf("with %d nodes told, the copy or the stop waits", n)
 		}
-		time.Sleep(3 * aheadMax) // virtual
+		before := told()
+		time.Sleep(yieldFor / 2) // virtual
+		if n, share := told()-before, int(yieldFor/2/yieldShare/assignedCost); n == 0 || n > share+batch(assignedCost) {
+			t.Errorf("while a copy starts, %d nodes are told of tasks; their share is %d", n, share)
+		}
+		time.Sleep(yieldFor/2 + yieldShare*batchWork + 3*aheadMax) // virtual
 		if n := told(); n != nodes {
 			t.Errorf("%d of %d nodes were told", n, nodes)
 		}

@@ -100,6 +100,10 @@ func (k *pacer) run(ctx context.Context, updates <-chan raftstore.Update) {
 // sessions that already wait.
 func (k *pacer) handle(ctx context.Context, u raftstore.Update) {
 	k.deferTasks(k.docs.view, u.View, u.Changes) // only this goroutine writes the view
+	k.announceImages(k.docs.view, u.View, u.Changes.Apps)
+	if len(u.Changes.Assigned)+len(u.Changes.Endpoints) > 0 {
+		k.backlog.yieldsUntil = time.Now().Add(yieldFor)
+	}
 	if u.Changes.All || len(u.Changes.Assigned) > priorityMax {
 		for len(k.waiting) > 0 && k.awaitTurn(ctx, k.cost) {
 			k.act(ctx)

@@ -16,11 +16,30 @@ import (
 // are on their way into the log: those of a deployment would queue behind the ones that it causes.
 const storingMax = 1000
 
-// backlog has the nodes that wait to be told of tasks, each once, in the order of their arrival.
+// A deployment takes many steps, and each one waits for the work on tasks that has begun. So for yieldFor after a copy
+// has changed, the backlog gets only one part in yieldShare of the time.
+const (
+	yieldFor   = 2 * time.Second
+	yieldShare = 16
+)
+
+// backlog has the nodes that wait to be told of tasks or of images, each once, in the order of their arrival.
 type backlog struct {
 	nodes []api.NodeID
 	has   map[api.NodeID]bool
-	woke  time.Time // when the last of them were woken
+	woke  time.Time     // when the last of them were woken
+	cost  time.Duration // of those, estimated
+
+	yieldsUntil time.Time
+}
+
+func (b *backlog) add(node api.NodeID) {
+	if b.has == nil {
+		b.has = map[api.NodeID]bool{}
+	}
+	if !b.has[node] {
+		b.has[node], b.nodes = true, append(b.nodes, node)
+	}
 }
 
 // deferTasks moves the nodes whose only news are tasks from the changes to the backlog.
@@ -28,17 +47,10 @@ func (k *pacer) deferTasks(before, now *state.View, ch state.Changes) {
 	if ch.All || len(ch.Assigned) == 0 || !hasJobs(now) {
 		return
 	}
-	b := &k.backlog
-	if b.has == nil {
-		b.has = map[api.NodeID]bool{}
-	}
 	for _, node := range byProcess(ch.Assigned) {
-		if !onlyTasks(before, now, node) {
-			continue
-		}
-		delete(ch.Assigned, node)
-		if !b.has[node] {
-			b.has[node], b.nodes = true, append(b.nodes, node)
+		if onlyTasks(before, now, node) {
+			delete(ch.Assigned, node)
+			k.backlog.add(node)
 		}
 	}
 }
@@ -73,10 +85,13 @@ func onlyTasks(before, now *state.View, node api.NodeID) bool {
 
 // backlogTurn returns how long the backlog must wait.
 func (k *pacer) backlogTurn(now time.Time) time.Duration {
-	switch {
-	case len(k.backlog.nodes) == 0:
+	b := &k.backlog
+	switch rest := b.woke.Add(yieldShare * b.cost).Sub(now); {
+	case len(b.nodes) == 0:
 		return math.MaxInt64
-	case k.server.storing.Load() > storingMax && now.Sub(k.backlog.woke) < wakeMax:
+	case now.Before(b.yieldsUntil) && rest > 0:
+		return rest
+	case k.server.storing.Load() > storingMax && now.Sub(b.woke) < wakeMax:
 		return time.Millisecond // nothing signals fewer, so poll
 	}
 	return k.turn(now, assignedCost)
@@ -86,7 +101,7 @@ func (k *pacer) backlogTurn(now time.Time) time.Duration {
 func (k *pacer) wakeBacklog() {
 	b := &k.backlog
 	first := b.nodes[:min(len(b.nodes), batch(assignedCost))]
-	b.nodes, b.woke = b.nodes[len(first):], time.Now()
+	b.nodes, b.woke, b.cost = b.nodes[len(first):], time.Now(), time.Duration(len(first))*assignedCost
 	for _, node := range first {
 		delete(b.has, node)
 	}

@@ -107,6 +107,9 @@ func (s *Server) updates(c *session, has *sentState, buffer *[]byte) (out []*pb.
 			out = append(out, m)
 		}
 	}
+	for range len(c.upcoming) {
+		out = append(out, <-c.upcoming)
+	}
 	return append(out, after...)
 }
 
