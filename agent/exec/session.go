@@ -52,7 +52,7 @@ func Serve(ctx context.Context, engine Engine, open *pb.Open, stream Stream) err
 	case "attach":
 		return engine.Attach(ctx, id, c.streams(open))
 	case "proxy":
-		return c.proxy(ctx, engine, id, open.Port)
+		return c.proxy(ctx, engine, open)
 	case "dial":
 		return c.dial(ctx, open.Path)
 	case "copy_in", "copy_out", "sync", "compare":

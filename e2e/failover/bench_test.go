@@ -19,11 +19,11 @@ const (
 	benchSwitches = 5
 	benchStalls   = 10
 	// pgbenchRun are the arguments of one of pgbenchRuns.
-	pgbenchRun  = "-n -c 4 -T 8"
-	pgbenchRuns = 3
+	pgbenchRun  = "-n -c 4 -T 5"
+	pgbenchRuns = 5
 )
 
-// TestBench measures failovers beside Patroni, and commits beside the same copies set up by hand.
+// TestBench measures failovers beside Patroni.
 func TestBench(t *testing.T) {
 	rows := bench.To(t, "SLIPWAY_BENCH_FAILOVER")
 	r := start(t, 3, 3, "mem: 256, durable: true")
@@ -44,6 +44,18 @@ func TestBench(t *testing.T) {
 		r.writes()
 		switches = append(switches, pause(r.intact(), began).Seconds())
 	}
+
+	rows.Add("failover_s", slices.Max(losses), "s", "Patroni", newPeers(t).patroni(r.source).Seconds(), fmt.Sprintf(
+		"power loss of the primary's node until the next acknowledged commit; the slowest of %d, median %.1f s; Patroni once, with its defaults",
+		benchLosses, bench.Median(losses)))
+	rows.Add("switch_s", slices.Max(switches), "s", "limit", 2,
+		fmt.Sprintf("longest pause of writers in a restart; the slowest of %d", benchSwitches))
+}
+
+// TestBenchCommits measures commits beside the same copies set up by hand.
+func TestBenchCommits(t *testing.T) {
+	rows := bench.To(t, "SLIPWAY_BENCH_COMMITS")
+	r := start(t, 3, 3, "mem: 256, durable: true")
 	writer := r.writerOn(r.whole(3).Standbys[0].NodeName)
 	inRack := func(args string) string {
 		return r.Must("exec", writer, "-a", app, "--", "sh", "-c", "pgbench "+args+` "$DATABASE_URL"`)
@@ -55,14 +67,8 @@ func TestBench(t *testing.T) {
 	for range pgbenchRuns {
 		ours, theirs = append(ours, tps(t, inRack(pgbenchRun))), append(theirs, tps(t, byHand(pgbenchRun)))
 	}
-
-	rows.Add("failover_s", slices.Max(losses), "s", "Patroni", newPeers(t).patroni(r.source).Seconds(), fmt.Sprintf(
-		"power loss of the primary's node until the next acknowledged commit; the slowest of %d, median %.1f s; Patroni once, with its defaults",
-		benchLosses, bench.Median(losses)))
-	rows.Add("switch_s", slices.Max(switches), "s", "limit", 2,
-		fmt.Sprintf("longest pause of writers in a restart; the slowest of %d", benchSwitches))
 	rows.Add("durable_tps", bench.Median(ours), "1/s", "the same copies by hand", bench.Median(theirs),
-		"pgbench "+pgbenchRun+" from another host; the rack also archives the WAL")
+		"pgbench "+pgbenchRun+" from another host; both archive the WAL")
 }
 
 // writerOn returns the process of the writer on a node.

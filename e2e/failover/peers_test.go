@@ -76,17 +76,20 @@ func (p *peers) await(url, query string) {
 	})
 }
 
-// byHand starts a primary and two standbys, of which it waits for one. It returns a function that runs pgbench.
+// byHand starts a primary and two standbys, of which it waits for one, and an archive of its WAL. It returns a function
+// that runs pgbench.
 func (p *peers) byHand() func(args string) string {
 	const flags = "-c listen_addresses='*' -c unix_socket_directories= -c wal_log_hints=on -c hot_standby_feedback=on"
 	url := fmt.Sprintf("postgres://postgres@%s/postgres", p.Host(0).Addr())
 	p.run(0, `initdb -A trust -D d0; printf 'host %s all all trust\n' all replication >>d0/pg_hba.conf`)
-	p.serve(0, "exec postgres -D d0 -c synchronous_standby_names='ANY 1 (*)' "+flags)
+	p.serve(0, "exec postgres -D d0 -c synchronous_standby_names='ANY 1 (walreceiver)' "+flags)
 	p.await(url, "SELECT true")
 	for i := 1; i <= 2; i++ {
 		p.serve(i, fmt.Sprintf("pg_basebackup -R -c fast -D d%d -d %s; exec postgres -D d%[1]d %[3]s", i, url, flags))
 	}
 	p.await(url, "SELECT count(*) = 2 FROM pg_stat_replication WHERE sync_state = 'quorum'")
+	p.serve(3, "mkdir archive; exec pg_receivewal -D archive --compress=lz4 -d "+url)
+	p.await(url, "SELECT count(*) = 3 FROM pg_stat_replication WHERE state = 'streaming'")
 	return func(args string) string { return p.run(3, "pgbench "+args+" "+url) }
 }
 

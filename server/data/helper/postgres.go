@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -19,6 +20,8 @@ import (
 type Login struct {
 	User, Password, Database string
 	Parameters               map[string]string
+	// Gather is how long the node may hold back what the server sends, to pass on more at once.
+	Gather time.Duration
 }
 
 // LoginOf returns the login of the owner of a Postgres server, from the variables of its process.
@@ -42,7 +45,9 @@ func Postgres(ctx context.Context, agents Agents, p *api.Process, login Login) (
 	cfg.User, cfg.Password, cfg.Database = login.User, login.Password, login.Database
 	cfg.RuntimeParams = map[string]string{"application_name": "slipway", "pg_stat_statements.track": "none"}
 	maps.Copy(cfg.RuntimeParams, login.Parameters)
-	cfg.DialFunc = func(context.Context, string, string) (net.Conn, error) { return Dial(ctx, agents, p, postgresPort) }
+	cfg.DialFunc = func(context.Context, string, string) (net.Conn, error) {
+		return dial(ctx, agents, p, postgresPort, login.Gather)
+	}
 	conn, err := pgconn.ConnectConfig(ctx, cfg)
 	if full, ok := errors.AsType[*pgconn.PgError](err); ok && full.Code == tooManyConnections {
 		cfg.RuntimeParams["replication"] = cmp.Or(cfg.RuntimeParams["replication"], "database")
@@ -54,10 +59,14 @@ func Postgres(ctx context.Context, agents Agents, p *api.Process, login Login) (
 // Dial connects to a TCP port of a process. The connection ends with ctx. If the port refuses it, the first read or
 // write fails.
 func Dial(ctx context.Context, agents Agents, p *api.Process, port int) (net.Conn, error) {
+	return dial(ctx, agents, p, port, 0)
+}
+
+func dial(ctx context.Context, agents Agents, p *api.Process, port int, gather time.Duration) (net.Conn, error) {
 	ctx, stop := context.WithCancel(ctx)
 	stream, err := agents.OpenStream(ctx, p.Node, &pb.Open{
 		Kind: "proxy", App: string(p.App), Process: string(p.ID), Service: string(p.Service), Port: uint32(port),
-		Stdin: true,
+		Stdin: true, GatherMs: uint32(gather.Milliseconds()),
 	})
 	if err != nil {
 		stop()

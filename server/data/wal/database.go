@@ -35,6 +35,9 @@ type process struct {
 
 func (p process) connect(ctx context.Context, parameters map[string]string) (*pgconn.PgConn, error) {
 	p.login.Parameters = parameters
+	if parameters["replication"] == "true" {
+		p.login.Gather = walGather
+	}
 	return helper.Postgres(ctx, p.agents, p.Process, p.login)
 }
 

@@ -19,6 +19,8 @@ const (
 	// A piece is stored every pieceEvery if there is new WAL, and as soon as there are pieceMax bytes of it.
 	pieceEvery = 3 * time.Second
 	pieceMax   = 16 << 20
+	// walGather is how long the node lets WAL add up. The buffers of its sockets must hold what is written in that time.
+	walGather = 20 * time.Millisecond
 	// senderTimeout is how long Postgres waits for the leader, also when it shuts down. It asks after half of that.
 	senderTimeout = "20s"
 	silenceMax    = 45 * time.Second
