@@ -64,6 +64,8 @@ type Backup struct {
 	Expires time.Time `json:"expires,omitzero" since:"12"`
 	// File is its name in the bucket, if it got there before its app was renamed.
 	File string `json:"file,omitempty" since:"13"`
+	// Point is set if it has no dump, and stands for a moment of the archive. Only a backup that fills a clone can.
+	Point *Point `json:"point,omitempty" since:"13"`
 }
 
 // Service returns the key of the service that the rack runs for the resource.

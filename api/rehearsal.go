@@ -143,6 +143,8 @@ type RehearsalRun struct {
 	Role RehearsalRole `json:"role,omitempty" since:"12"`
 	// Hosts has the addresses of the copies, by the service of their resource.
 	Hosts map[ServiceName]string `json:"hosts,omitempty" since:"12"`
+	// Files means that the server of a copy starts only when it was given its files.
+	Files bool `json:"files,omitzero" since:"13"`
 }
 
 // RehearsalPassword is the variable in RunSpec.Env that has the password of the copies.

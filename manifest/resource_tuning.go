@@ -79,6 +79,20 @@ func WithStatistics(command []string) []string {
 	return slices.Concat([]string{"sh", "-c", statisticsScript, "statistics"}, command)
 }
 
+// FilesAreThere is the script that ends the wait of AfterFiles.
+const FilesAreThere = "touch " + filesMark
+
+const filesMark = "/tmp/slipway-files"
+
+// AfterFiles returns a command with which a Postgres of HasTLS starts only when its data directory has been filled.
+func AfterFiles(command []string) []string {
+	const script = `trap 'exit 0' INT TERM; until test -e ` + filesMark + `; do sleep 0.1; done; exec docker-entrypoint.sh "$@"`
+	if len(command) == 0 {
+		command = []string{"postgres"}
+	}
+	return slices.Concat([]string{"sh", "-c", script, "files"}, command)
+}
+
 // Isolated returns a command with which a server listens only inside its container, and changes no data by itself. A
 // cache then has no limit but its memory, so that it takes all that a full one has.
 func Isolated(kind string, command []string) []string {

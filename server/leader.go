@@ -112,8 +112,8 @@ func (s *Server) loops() []leaderLoop {
 	all := []leaderLoop{
 		main.run, s.control.Lead, s.backups.Run, s.keeper.Run, s.askCanaries, s.keepMembers,
 		with(standbys.Run, standbys.Config{Store: store, Agents: agents, Secrets: secrets, Rand: randomSeed, Log: log}),
-		with(rehearsals.Run,
-			rehearsals.Config{Store: store, Agents: agents, Secrets: secrets, Rand: randomSeed, Now: time.Now, Log: log}),
+		with(rehearsals.Run, rehearsals.Config{Store: store, Agents: agents, Secrets: secrets, Archives: s.archives,
+			Rand: randomSeed, Now: time.Now, Log: log}),
 		with(volumes.Run,
 			volumes.Config{Store: store, Agents: agents, Vault: s.vault, Rand: randomSeed, Now: time.Now, Log: log}),
 		with(passwords.Run, passwords.Config{Store: store, Agents: agents, Secrets: secrets, Now: time.Now, Log: log}),

@@ -16,7 +16,7 @@ import (
 	"slipway/e2e/s3"
 )
 
-var restoredMB = flag.Int("restored-mb", 1024, "the size of the database that TestBenchPoint restores")
+var restoredMB = flag.Int("restored-mb", 1024, "the size of the database of TestBenchPoint and TestBenchClone")
 
 // TestBenchPoint measures the archive of a Postgres database. The rows go to the file in SLIPWAY_BENCH_POINT.
 func TestBenchPoint(t *testing.T) {
@@ -24,20 +24,14 @@ func TestBenchPoint(t *testing.T) {
 	a := start(t).archived("point", strings.Replace(migrated, "mem: 128", "mem: 1024", 1))
 	a.commitsToBucket(rows)
 
-	// A row takes 1 kB, of which half can be compressed.
-	a.sql("database", fmt.Sprintf(`CREATE TABLE lines AS SELECT i, (SELECT string_agg(md5(i || '.' || j), '')
-		FROM generate_series(1, 30) j) AS text FROM generate_series(1, %d * 1024) i; CHECKPOINT`, *restoredMB))
+	a.fill(*restoredMB)
 	a.Must("resources", "backup", "database", "--base", "-a", a.app)
 	point := api.FormatMoment(time.Now())
 	var ours, plain []time.Duration
 	for range 3 {
-		began := time.Now()
-		a.Must("exec", "resource-database", "-a", a.app, "--", "sh", "-c",
-			`pg_basebackup -h 127.0.0.1 -U app --checkpoint=fast -D "$PGDATA/pgsql_tmp_floor"`) // base backups skip this name
-		plain = append(plain, time.Since(began))
-		a.Must("exec", "resource-database", "-a", a.app, "--", "sh", "-c", `rm -r "$PGDATA/pgsql_tmp_floor"`)
+		plain = append(plain, a.baseBackup())
 		windows := len(a.archive().Windows)
-		began = time.Now()
+		began := time.Now()
 		a.restore("--at", point)
 		ours = append(ours, time.Since(began))
 		a.awaitWindows(windows + 1) // its base backup would slow the next round

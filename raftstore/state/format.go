@@ -58,6 +58,7 @@ const (
 	formatUsers        = 13 // processes can have user namespaces
 	FormatShutdown     = 13 // a machine that shuts down drains until it is back
 	FormatKeptRelease  = 13 // the rack keeps the files of its release
+	FormatFileCopies   = 13 // clones and rehearsals get a large Postgres from its archive
 	FormatOperations   = 13 // one table says what runs beside what, the rack owns clones, and failures have reasons
 )
 

@@ -58,9 +58,13 @@ func (c *change) beginRestoreFrom(cmd BeginRestore, from api.AppName) *api.Error
 	if !ok || spec.Database() == "" || a.Deleting {
 		return api.NotFound("database", string(cmd.Key.Service.Resource()), nil)
 	}
-	usable := func(b *api.Backup) bool { return b.ID == cmd.Backup && b.Status.Kept() }
-	if cmd.Point == nil && !slices.ContainsFunc(c.Backups(from, ""), usable) {
-		return api.NotFoundSee("backup", string(cmd.Backup), nil, "slipway resources backups -a "+string(a.Name))
+	if cmd.Point == nil {
+		all := c.Backups(from, "")
+		at := slices.IndexFunc(all, func(b *api.Backup) bool { return b.ID == cmd.Backup && b.Status.Kept() })
+		if at < 0 {
+			return api.NotFoundSee("backup", string(cmd.Backup), nil, "slipway resources backups -a "+string(a.Name))
+		}
+		cmd.Point = all[at].Point
 	}
 	r := api.VolumeRecord{ // for a database that has never started
 		ID: api.VolumeID("V" + strings.ToUpper(cmd.Suffix)), App: a.Name, Service: spec.Name, Slot: 1,

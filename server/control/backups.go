@@ -100,6 +100,8 @@ func (s *Server) keptBackup(ctx context.Context, app, id string) (*api.Backup, e
 		err = api.Errorf(api.CodeConflict, "backup %s is %s; wait until it has ended", b.ID, b.Status)
 		if b.Status == api.BackupFailed {
 			err = api.Errorf(api.CodeConflict, "backup %s failed and has no data: %s", b.ID, b.Message)
+		} else if b.Point != nil {
+			err = api.Errorf(api.CodeConflict, "backup %s fills a clone, and has no dump; name another one", b.ID)
 		}
 	}
 	return b, err

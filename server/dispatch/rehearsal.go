@@ -53,6 +53,9 @@ func rehearse(a *api.Assignment, p *api.Process, passwords map[api.ResourceName]
 	if flag := manifest.ToolsOf(a.Spec.Resource).LocksFlag; flag != "" {
 		a.Command = append(a.Command, flag)
 	}
+	if p.Run.Rehearsal.Files {
+		a.Command = manifest.AfterFiles(a.Command)
+	}
 	readOnly(&a.Spec)
 	if p.Rehearses() != api.RehearsesHook {
 		a.Spec.Grace = verifyGrace

@@ -12,6 +12,21 @@ import (
 type Archives interface {
 	// Load puts the data of a point into a process that runs archiveCommand.
 	Load(ctx context.Context, p api.Point, into *api.Process) error
+	// Present returns the point of this moment, if that can take the place of a dump for a process of a release.
+	Present(ctx context.Context, k api.ServiceKey, release api.ReleaseID) (api.Point, bool)
+}
+
+// pointForClone ends the backup that fills a clone at once, if the archive has all that the clone needs.
+func (r *Runner) pointForClone(ctx context.Context, b *api.Backup) bool {
+	if b.Set == nil || b.Set.Clone == "" || b.Digest != "" {
+		return false
+	}
+	p, ok := r.cfg.Archives.Present(ctx, b.Service(), b.Set.Release)
+	if ok {
+		b.Point, b.Whole, b.Ended = &p, true, r.cfg.Now()
+		b.Status, b.Message = api.BackupUntried, "it is a moment of the archive, and has no dump"
+	}
+	return ok
 }
 
 // idleCommand is the command of a process that gets its work from the leader. It ends with 0 when it is stopped.

@@ -99,6 +99,9 @@ func backups(v *state.View) map[api.BackupID]*api.Backup {
 // runBackup makes a backup, unless it exists already, and verifies it.
 func (r *Runner) runBackup(ctx context.Context, asked *api.Backup) error {
 	b := *asked
+	if r.pointForClone(ctx, &b) {
+		return r.put(ctx, b)
+	}
 	if b.Digest == "" {
 		if err := r.createWhenServed(ctx, &b); err != nil {
 			b.Status, b.Message, b.Digest = api.BackupFailed, err.Error(), ""

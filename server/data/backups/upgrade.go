@@ -37,7 +37,7 @@ func (r *Runner) upgrade(ctx context.Context, record *api.VolumeRecord) (notes s
 func sizeOf(v *state.View, record *api.VolumeRecord) *api.Backup {
 	b := &api.Backup{ID: api.NoBackup}
 	for _, last := range v.Backups(record.App, record.Service) {
-		if last.Status.Kept() {
+		if last.Status.Kept() && last.Point == nil {
 			b.Dump = last.Dump
 			break
 		}

@@ -31,7 +31,7 @@ func backupsOf(v *state.View, r *api.VolumeRecord) (all []source) {
 		return fileBackupsOf(r)
 	}
 	for _, b := range v.Backups(r.App, r.Service) {
-		if !b.Status.Kept() || b.Before != "" { // what a restore has replaced is not wanted
+		if !b.Status.Kept() || b.Before != "" || b.Point != nil { // what a restore has replaced is not wanted
 			continue
 		}
 		s := source{from: "backup " + string(b.ID), through: b.Created, begin: func(suffix string) state.Command {

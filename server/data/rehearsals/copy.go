@@ -35,12 +35,24 @@ func (r *rehearsal) copy(ctx context.Context, m member) error {
 			return err
 		}
 	}
+	var point api.Point
+	if source != nil && r.Archives != nil && manifest.HasTLS(m.spec) { // which knows the entrypoint of the image
+		point, m.files = r.Archives.Present(ctx, source.Key(), m.release)
+	}
+	if m.files {
+		ask.Disk = max(ask.Disk, ask.Disk/2+point.Disk)
+	}
 	p, err := r.start(ctx, m, api.RehearsesData, ask, "copies "+string(m.spec.Name.Resource()))
 	if err != nil {
 		return err
 	}
 	needed := slices.DeleteFunc([]*api.Process{p, source}, func(p *api.Process) bool { return p == nil })
-	err = r.whileLive(ctx, needed, func(ctx context.Context) error { return r.fill(ctx, m.spec, source, p) })
+	err = r.whileLive(ctx, needed, func(ctx context.Context) error {
+		if m.files {
+			return r.fillWithFiles(ctx, m.spec, point, p)
+		}
+		return r.fill(ctx, m.spec, source, p)
+	})
 	if err != nil {
 		return err
 	}
@@ -83,6 +95,14 @@ func (r *rehearsal) room(ctx context.Context, source *api.Process, spec *api.Ser
 		return 0, fmt.Errorf("measure its data: %w", err)
 	}
 	return 2 * kib << 10, nil
+}
+
+// fillWithFiles gives a copy the files of a point, lets its server start, and waits until that accepts connections.
+func (r *rehearsal) fillWithFiles(ctx context.Context, spec *api.ServiceSpec, point api.Point, into *api.Process) error {
+	if err := r.Archives.Load(ctx, point, into); err != nil {
+		return fmt.Errorf("copy its files from the archive: %w", err)
+	}
+	return helper.Shell(ctx, r.Agents, into, manifest.FilesAreThere+"\n"+manifest.ToolsOf(spec.Resource).Ready, nil, nil)
 }
 
 // fill waits until a copy accepts connections, and gives it the data of source, which may be nil. It only reads there.

@@ -24,6 +24,7 @@ type opened struct {
 type member struct {
 	release api.ReleaseID
 	spec    *api.ServiceSpec
+	files   bool // it is a copy that gets the files of its database
 }
 
 // plan is what a rehearsal consists of.
@@ -50,7 +51,7 @@ func makePlan(v *state.View, next, active *opened) (plan, *api.Failure) {
 		if foreign != "" {
 			return p, refusal(spec.Name, foreign)
 		}
-		p.hooks, p.migrated = append(p.hooks, member{next.ID, spec}), append(p.migrated, own...)
+		p.hooks, p.migrated = append(p.hooks, member{release: next.ID, spec: spec}), append(p.migrated, own...)
 	}
 	p.addCopies(v, p.migrated, next.ID)
 	if !slices.ContainsFunc(p.copies, func(m member) bool { return manifest.ToolsOf(m.spec.Resource).Backup != "" }) {
@@ -77,7 +78,7 @@ func (p *plan) addCopies(v *state.View, names []api.ServiceName, releases ...api
 		for _, name := range names {
 			spec, ok := v.Spec(release, name)
 			if ok && !slices.ContainsFunc(p.copies, func(m member) bool { return m.spec.Name == name }) {
-				p.copies = append(p.copies, member{release, spec})
+				p.copies = append(p.copies, member{release: release, spec: spec})
 			}
 		}
 	}
@@ -110,7 +111,7 @@ func (p *plan) addOld(v *state.View, active *opened, next api.ReleaseID) {
 		case foreign != "":
 			unknown.Reason = "it was not started, because " + foreign
 		default:
-			p.checked = append(p.checked, member{active.ID, spec})
+			p.checked = append(p.checked, member{release: active.ID, spec: spec})
 			p.addCopies(v, own, next, active.ID)
 			continue
 		}

@@ -32,7 +32,7 @@ func (r *rehearsal) start(
 		ID: api.NewIDs(r.Rand()).Process(), App: d.App, Service: m.spec.Name, Kind: api.KindRun, Release: m.release,
 		Ask: ask, Cause: fmt.Sprintf("%s of deployment %s", role.Describe(), d.ID),
 		Run: &api.RunSpec{Deployment: d.ID, Timeout: rehearsalMax, Author: d.Author,
-			Rehearsal: &api.RehearsalRun{Role: role, Hosts: hosts}},
+			Rehearsal: &api.RehearsalRun{Role: role, Hosts: hosts, Files: m.files}},
 	}
 	if role == api.RehearsesHook {
 		p.Run.Timeout = hookMax

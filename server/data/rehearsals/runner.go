@@ -24,14 +24,23 @@ type Secrets interface {
 	SealVariables(p *api.Process, env map[string]string) error
 }
 
+// Archives give a copy the files of its database.
+type Archives interface {
+	// Present returns the point of this moment, if that can take the place of a dump for a process of a release.
+	Present(ctx context.Context, k api.ServiceKey, release api.ReleaseID) (api.Point, bool)
+	// Load puts the data of a point into a process in which no server runs.
+	Load(ctx context.Context, p api.Point, into *api.Process) error
+}
+
 // Config is what Run needs.
 type Config struct {
-	Store   term.Store
-	Agents  helper.Agents
-	Secrets Secrets
-	Rand    func() uint64
-	Now     func() time.Time
-	Log     *slog.Logger
+	Store    term.Store
+	Agents   helper.Agents
+	Secrets  Secrets
+	Archives Archives // may be nil
+	Rand     func() uint64
+	Now      func() time.Time
+	Log      *slog.Logger
 }
 
 const (

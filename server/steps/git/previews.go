@@ -189,7 +189,7 @@ func (p *pass) fill(r *api.GitRun, a *api.App, services []api.ServiceSpec) {
 	for i := range services {
 		k := api.ServiceKey{App: a.Name, Service: services[i].Name}
 		backups, records := p.v.Backups(r.App, k.Service), p.v.VolumesOf(k)
-		last := slices.IndexFunc(backups, func(b *api.Backup) bool { return b.Status.Kept() })
+		last := slices.IndexFunc(backups, func(b *api.Backup) bool { return b.Status.Kept() && b.Point == nil })
 		var restore *api.Restore
 		if len(records) > 0 {
 			restore = records[0].Restore
