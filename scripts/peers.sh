@@ -5,7 +5,7 @@ set -eu
 . "$(dirname "$0")/rows.sh"
 shift
 
-part 1-containers SLIPWAY_PEERS_CONTAINERS ./e2e/peers TestContainers "$@"
-part 2-requests SLIPWAY_PEERS_REQUESTS ./e2e/peers TestRequests "$@"
+part containers SLIPWAY_PEERS_CONTAINERS ./e2e/peers TestContainers "$@"
+part requests SLIPWAY_PEERS_REQUESTS ./e2e/peers TestRequests "$@"
 
 table

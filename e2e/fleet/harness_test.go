@@ -24,14 +24,13 @@ type rack struct {
 	ctx context.Context
 }
 
-// start starts three servers, which end with the test. It waits for nothing longer than limit. SLIPWAY_FLEET_BIN may
-// name a directory with other programs.
+// start starts three servers, which end with the test. It waits for nothing longer than limit.
 func start(t *testing.T, limit time.Duration) *rack {
 	t.Helper()
 	debug.SetGCPercent(gcPercent)
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	t.Cleanup(cancel)
-	return &rack{rig.Start(t, rig.Config{Place: rig.OnLoopback, Servers: 3, Bin: os.Getenv("SLIPWAY_FLEET_BIN")}), ctx}
+	return &rack{rig.Start(t, rig.Config{Place: rig.OnLoopback, Servers: 3}), ctx}
 }
 
 // fleet starts nodes, which end with the test.

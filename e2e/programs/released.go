@@ -92,6 +92,17 @@ func (r Release) Programs(t testing.TB) (dir string) {
 	return dir
 }
 
+// OfRacks returns the programs for the racks of tests: those of Need, or those of the commit in SLIPWAY_BESIDE. With that,
+// make bench measures two versions in turns.
+func OfRacks(t testing.TB) (dir string) {
+	t.Helper()
+	dir = Need(t)
+	if commit := os.Getenv("SLIPWAY_BESIDE"); commit != "" {
+		return Release{Version: commit, Commit: commit}.Programs(t)
+	}
+	return dir
+}
+
 // root returns the root directory of the repository.
 func root() (string, error) {
 	out, err := git("rev-parse", "--show-toplevel")

@@ -68,7 +68,7 @@ const commandMax = 30 * time.Minute
 func Start(t *testing.T, cfg Config) *Test {
 	t.Helper()
 	if cfg.Bin == "" {
-		cfg.Bin = programs.Need(t)
+		cfg.Bin = programs.OfRacks(t)
 	}
 	r := &Test{User: &User{T: t}, Tools: cfg.Bin}
 	var err error
