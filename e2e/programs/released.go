@@ -92,8 +92,8 @@ func (r Release) Programs(t testing.TB) (dir string) {
 	return dir
 }
 
-// OfRacks returns the programs for the racks of tests: those of Need, or those of the commit in SLIPWAY_BESIDE. With that,
-// make bench measures two versions in turns.
+// OfRacks returns the programs for the racks of tests: those of Need, or those of the commit in SLIPWAY_BESIDE. With
+// that, make bench measures two versions in turns.
 func OfRacks(t testing.TB) (dir string) {
 	t.Helper()
 	dir = Need(t)

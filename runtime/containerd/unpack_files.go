@@ -23,9 +23,9 @@ import (
 
 // layerWriter writes the entries of a layer into the directory of its snapshot.
 //
-// Nearly all are new, plain files. It creates these in an open directory, which the kernel has found without leaving the
-// snapshot. containerd's library looks at each part of the path for each file, and walks it again for the owner, the
-// mode and the time. All other entries go to that library, one at a time.
+// Nearly all are new, plain files. It creates these in an open directory, which the kernel has found without leaving
+// the snapshot. containerd's library looks at each part of the path for each file, and walks it again for the owner,
+// the mode and the time. All other entries go to that library, one at a time.
 type layerWriter struct {
 	root    string
 	rootFD  int
@@ -37,7 +37,10 @@ type layerWriter struct {
 	buffer   []byte
 }
 
-const whiteout = ".wh."
+const (
+	whiteout = ".wh."
+	dirFlags = unix.O_PATH | unix.O_DIRECTORY | unix.O_CLOEXEC
+)
 
 // openLayer returns false for mounts that are not those of the overlay snapshotter, and on a kernel before 5.6.
 func openLayer(mounts []mount.Mount) (*layerWriter, bool) {
@@ -54,10 +57,12 @@ func openLayer(mounts []mount.Mount) (*layerWriter, bool) {
 	case "overlay":
 		var lower []string
 		w.root, lower = overlayDirs(m)
-		w.options = []archive.ApplyOpt{archive.WithConvertWhiteout(archive.OverlayConvertWhiteout), archive.WithParents(lower)}
+		w.options = []archive.ApplyOpt{
+			archive.WithConvertWhiteout(archive.OverlayConvertWhiteout), archive.WithParents(lower),
+		}
 	}
 	var err error
-	w.rootFD, err = unix.Openat2(unix.AT_FDCWD, w.root, &unix.OpenHow{Flags: unix.O_PATH | unix.O_DIRECTORY | unix.O_CLOEXEC})
+	w.rootFD, err = unix.Openat2(unix.AT_FDCWD, w.root, &unix.OpenHow{Flags: dirFlags})
 	return w, err == nil
 }
 
@@ -135,7 +140,7 @@ func timesOf(h *tar.Header) (times []unix.Timespec, usual bool) {
 
 // openDir opens a directory of the layer. Links and ".." stay inside of it.
 func (w *layerWriter) openDir(name string, flags uint64) (int, error) {
-	return unix.Openat2(w.rootFD, name, &unix.OpenHow{Flags: flags | unix.O_PATH | unix.O_DIRECTORY | unix.O_CLOEXEC,
+	return unix.Openat2(w.rootFD, name, &unix.OpenHow{Flags: flags | dirFlags,
 		Resolve: unix.RESOLVE_IN_ROOT | unix.RESOLVE_NO_MAGICLINKS | unix.RESOLVE_NO_XDEV})
 }
 

@@ -23,8 +23,8 @@ func (k *pacer) announceImages(before, now *state.View, apps map[api.AppName]boo
 	}
 }
 
-// upcomingReleases returns the release that an app has got, and the one that it has begun to deploy, unless they have the
-// build of the active one.
+// upcomingReleases returns the release that an app has got, and the one that it has begun to deploy, unless they have
+// the build of the active one.
 func upcomingReleases(before, now *state.View, name api.AppName) (all []*api.Release) {
 	old, existed := before.App(name)
 	a, exists := now.App(name)

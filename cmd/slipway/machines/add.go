@@ -266,8 +266,8 @@ func (o *Operator) warnOfFlags(ctx context.Context) {
 // joinTokenLife is how long the token of a machine is valid if an interruption keeps it from being deleted.
 const joinTokenLife = 30 * time.Minute
 
-// joinAll lets a machine join in each of its roles. It returns the warnings of the checks, which now know the way to the
-// servers.
+// joinAll lets a machine join in each of its roles. It returns the warnings of the checks, which now know the way to
+// the servers.
 func (o *Operator) joinAll(ctx context.Context, n newcomer, info api.RackInfo) (warnings []string, err error) {
 	for _, role := range n.roles() {
 		rack, err := o.current(ctx)

@@ -98,7 +98,9 @@ func (r *rehearsal) room(ctx context.Context, source *api.Process, spec *api.Ser
 }
 
 // fillWithFiles gives a copy the files of a point, lets its server start, and waits until that accepts connections.
-func (r *rehearsal) fillWithFiles(ctx context.Context, spec *api.ServiceSpec, point api.Point, into *api.Process) error {
+func (r *rehearsal) fillWithFiles(
+	ctx context.Context, spec *api.ServiceSpec, point api.Point, into *api.Process,
+) error {
 	if err := r.Archives.Load(ctx, point, into); err != nil {
 		return fmt.Errorf("copy its files from the archive: %w", err)
 	}

@@ -24,8 +24,8 @@ const factsQuery = `SELECT sum(pg_database_size(oid)),
 // unloggedScript prints a file of an unlogged table, in any database. The WAL does not have their rows.
 const unloggedScript = `find "$PGDATA/base/" -name '*_init' | head -n 1`
 
-// Present returns the point of this moment, if a process of a release gets from it what a dump of a database would give,
-// and sooner. Otherwise the caller makes that dump, so there is no error.
+// Present returns the point of this moment, if a process of a release gets from it what a dump of a database would
+// give, and sooner. Otherwise the caller makes that dump, so there is no error.
 func (r *Runner) Present(ctx context.Context, k api.ServiceKey, release api.ReleaseID) (p api.Point, ok bool) {
 	v := r.cfg.Store.View()
 	records, primary := v.VolumesOf(k), v.Primary(k)
