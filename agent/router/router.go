@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -119,7 +118,7 @@ func New(cfg Config) (*Router, error) {
 		return nil, fmt.Errorf("router: register metrics: %w", err)
 	}
 	r.install(r.load())
-	if r.handshakes, err = sockets.NewTurns(runtime.GOMAXPROCS(0)); err != nil {
+	if r.handshakes, err = sockets.NewTurns(); err != nil {
 		return nil, fmt.Errorf("router: %w", err)
 	}
 	if err := r.listen(); err != nil {

@@ -14,7 +14,12 @@ import (
 // Go looks for sockets that are ready only when it has nothing else to run, or after 10 ms. So when many clients
 // connect at once, all their handshakes come before the next step of any request. With Turns, the sockets that are
 // ready go first, and the long work then gets as much time as they took. Neither can starve the other.
-type Turns struct{ lanes chan *lane }
+//
+// There is one lane for all processors. With two, each would count the long work of the other as its wait, and earn
+// more and more. The work itself runs in parallel.
+type Turns struct {
+	lane chan *lane // holds it while nobody waits
+}
 
 // lane lets one goroutine at a time wait for Go's poller.
 type lane struct {
@@ -23,26 +28,23 @@ type lane struct {
 	until time.Time // the end of the time that the long work has earned
 }
 
-// NewTurns returns turns for a number of processors. The caller must call Close.
-func NewTurns(processors int) (*Turns, error) {
-	t := &Turns{lanes: make(chan *lane, processors)}
-	for range processors {
-		fd, err := unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK)
-		if err != nil {
-			t.closeLanes(len(t.lanes))
-			return nil, os.NewSyscallError("eventfd", err)
-		}
-		l := &lane{event: os.NewFile(uintptr(fd), "eventfd")}
-		l.raw, _ = l.event.SyscallConn() // fails only for a nil file
-		t.lanes <- l
+// NewTurns returns turns. The caller must call Close.
+func NewTurns() (*Turns, error) {
+	fd, err := unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK)
+	if err != nil {
+		return nil, os.NewSyscallError("eventfd", err)
 	}
+	l := &lane{event: os.NewFile(uintptr(fd), "eventfd")}
+	l.raw, _ = l.event.SyscallConn() // fails only for a nil file
+	t := &Turns{lane: make(chan *lane, 1)}
+	t.lane <- l
 	return t, nil
 }
 
 // Wait returns when it is the caller's turn to compute. If there is nothing else to do, that takes microseconds.
 func (t *Turns) Wait() {
-	l := <-t.lanes
-	defer func() { t.lanes <- l }()
+	l := <-t.lane
+	defer func() { t.lane <- l }()
 	if began := time.Now(); !began.Before(l.until) {
 		l.awaitPoller()
 		now := time.Now()
@@ -64,13 +66,9 @@ func (l *lane) awaitPoller() {
 	})
 }
 
-// Close releases the files. After it, Wait does not wait.
-func (t *Turns) Close() { t.closeLanes(cap(t.lanes)) }
-
-func (t *Turns) closeLanes(n int) {
-	for range n {
-		l := <-t.lanes
-		defer func() { t.lanes <- l }() // not before all are closed, or one might come twice
-		_ = l.event.Close()
-	}
+// Close releases the file. After it, Wait does not wait.
+func (t *Turns) Close() {
+	l := <-t.lane
+	_ = l.event.Close()
+	t.lane <- l
 }

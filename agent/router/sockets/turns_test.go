@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-func newTurns(t *testing.T, processors int) *Turns {
+func newTurns(t *testing.T) *Turns {
 	t.Helper()
-	turns, err := NewTurns(processors)
+	turns, err := NewTurns()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,7 +26,7 @@ func TestWhatIsReadyGoesFirst(t *testing.T) {
 	const trials = 100
 	first := 0
 	for range trials {
-		turns := newTurns(t, 2)
+		turns := newTurns(t)
 		r, w, err := os.Pipe()
 		if err != nil {
 			t.Fatal(err)
@@ -51,9 +51,9 @@ func TestWhatIsReadyGoesFirst(t *testing.T) {
 
 // TestEarnedTimeNeedsNoWait: long work that has waited goes on without the poller, so that requests cannot starve it.
 func TestEarnedTimeNeedsNoWait(t *testing.T) {
-	turns := newTurns(t, 1)
-	l := <-turns.lanes
-	turns.lanes <- l
+	turns := newTurns(t)
+	l := <-turns.lane
+	turns.lane <- l
 	before := time.Now()
 	if turns.Wait(); !l.until.After(before) {
 		t.Fatal("a wait has earned no time")
@@ -67,7 +67,7 @@ func TestEarnedTimeNeedsNoWait(t *testing.T) {
 
 // TestEveryoneGetsATurn: no wake-up is lost, also while the turns are closed, and afterwards.
 func TestEveryoneGetsATurn(t *testing.T) {
-	turns := newTurns(t, 2)
+	turns := newTurns(t)
 	var all sync.WaitGroup
 	for i := range 50 {
 		all.Go(func() {
