@@ -60,3 +60,19 @@ func TestNodesThatDoNotReachEachOther(t *testing.T) {
 	l.check(a.PowerOff())
 	l.must("apps")
 }
+
+// TestWarningsOfANewServer: its firewall lets the rack in, but not the DNS queries of processes, and its link has a low MTU.
+func TestWarningsOfANewServer(t *testing.T) {
+	need.Long(t)
+	l := newLab(t, 2)
+	deb, a, b := l.deb("../..", "v0.3.0", l.bin), l.boxes[0], l.boxes[1]
+	a.run("ip link set eth0 mtu 1280")
+	b.run(`ip link set eth0 mtu 1280; nft 'table ip t { chain in { type filter hook input priority 0;
+		iifname { "lo", "eth0" } accept; ct state established accept; reject; }; }'`)
+	l.must(install(deb, a.root())...)
+	out := l.must("nodes", "add", b.root(), "--server", "--package", deb)
+	l.says(out, `fix: nft 'insert rule ip t in iifname "slw*" accept'`, "1280 on eth0, the way there: processes get 1230")
+	if n := strings.Count(out, "firewall ip t in"); n != 1 {
+		t.Errorf("%d warnings about the firewall", n)
+	}
+}
