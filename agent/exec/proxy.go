@@ -78,7 +78,7 @@ type gatherer struct {
 
 // Read implements io.Reader.
 func (g *gatherer) Read(p []byte) (int, error) {
-	time.Sleep(time.Until(g.next))
+	time.Sleep(time.Until(g.next)) // the socket collects more meanwhile
 	n, err := g.from.Read(p)
 	if n < len(p) {
 		g.next = time.Now().Add(g.pause)
