@@ -126,7 +126,7 @@ func (e *Engine) remove(ctx context.Context, id api.ProcessID) error {
 			return fmt.Errorf("remove task of container %s: %w", id, classify(err))
 		}
 		e.detach(ctx, id)
-		err = ct.Delete(ctx, client.WithSnapshotCleanup)
+		err = e.deleteContainer(ctx, ct)
 	case errdefs.IsNotFound(err):
 		if err := e.removeTaskless(ctx, id); err != nil {
 			return fmt.Errorf("remove container %s: %w", id, err)
@@ -148,6 +148,16 @@ func (e *Engine) remove(ctx context.Context, id api.ProcessID) error {
 		return fmt.Errorf("remove files of container %s: %w", id, err)
 	}
 	return nil
+}
+
+// deleteContainer deletes a container in which nothing runs. On a full disk the daemon cannot note that, and it may be
+// this container that has filled it. So after a failure, its files go before a second try.
+func (e *Engine) deleteContainer(ctx context.Context, ct client.Container) error {
+	err := ct.Delete(ctx, client.WithSnapshotCleanup)
+	if ignoreNotFound(err) == nil || e.emptyLayer(ctx, api.ProcessID(ct.ID())) != nil {
+		return err
+	}
+	return ct.Delete(ctx, client.WithSnapshotCleanup)
 }
 
 // shimAnswer is how long a shim may take to end what runs in its container.

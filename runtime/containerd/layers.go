@@ -2,7 +2,10 @@ package containerd
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/containerd/containerd/v2/core/mount"
@@ -45,6 +48,19 @@ func (e *Engine) LayerDirs(ctx context.Context, id api.ProcessID) (written strin
 		return "", nil, api.Errorf(api.CodeNotFound, "container %s has no layer of its own", id)
 	}
 	return written, image, nil
+}
+
+// emptyLayer removes what a container has written to its own file system. Nothing may run in it.
+func (e *Engine) emptyLayer(ctx context.Context, id api.ProcessID) error {
+	written, _, err := e.LayerDirs(ctx, id)
+	if err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(written)
+	for _, entry := range entries {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(written, entry.Name())))
+	}
+	return err
 }
 
 // overlayDirs returns the directory that an overlay mount writes to, and those below it.

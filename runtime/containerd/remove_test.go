@@ -141,3 +141,38 @@ func TestRemoveWithAShimThatHangs(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// TestRemoveFreesAFullDisk: while the daemon cannot write to its database, as on a full disk, the files of a container
+// go all the same.
+func TestRemoveFreesAFullDisk(t *testing.T) {
+	need.Rack(t)
+	m := newMachine(t)
+	ref := m.push(t, runtimetest.Image{})
+	if _, err := m.engine.Pull(t.Context(), ref, nil); err != nil {
+		t.Fatal(err)
+	}
+	if err := m.engine.Create(t.Context(), runtime.Spec{ID: "pfull", Image: ref, Command: []string{"true"}}); err != nil {
+		t.Fatal(err)
+	}
+	written, _, err := m.engine.LayerDirs(t.Context(), "pfull")
+	if err == nil {
+		err = os.WriteFile(written+"/large", []byte("the last bytes"), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	database := m.dir + "/root/io.containerd.metadata.v1.bolt/meta.db"
+	if out, err := exec.Command("chattr", "+i", database).CombinedOutput(); err != nil {
+		need.Missing(t, "a file system with immutable files: %v: %s", err, out)
+	}
+	refused := m.engine.Remove(t.Context(), "pfull")
+	if err := exec.Command("chattr", "-i", database).Run(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(written + "/large"); refused == nil || err == nil {
+		t.Errorf("the removal: %v; the file: %v", refused, err)
+	}
+	if err := m.engine.Remove(t.Context(), "pfull"); err != nil {
+		t.Errorf("with room again: %v", err)
+	}
+}
