@@ -59,11 +59,14 @@ func findCrun(ctx context.Context, name, cgroups string) (string, error) {
 		return "", fmt.Errorf("%s is not crun", path)
 	}
 	both, _ := os.ReadFile(filepath.Join(cgroups, "unified/cgroup.controllers")) // only in a hybrid layout
+	_, noV2 := os.Stat(filepath.Join(cgroups, "cgroup.controllers"))
 	switch both = bytes.TrimSpace(both); {
 	case major < 1 || major == 1 && minor < crunMinor:
 		return "", fmt.Errorf("version %d.%d is too old", major, minor)
 	case !bytes.Contains(out, []byte("+SECCOMP")): // it would ignore the profile
 		return "", fmt.Errorf("%s was built without seccomp", path)
+	case noV2 == nil && !bytes.Contains(out, []byte("+EBPF")): // it would create no container
+		return "", fmt.Errorf("%s was built without eBPF, which it needs with cgroup v2", path)
 	case len(both) > 0:
 		return "", fmt.Errorf("crun refuses a machine with controllers in both cgroup v1 and v2 (%s)", both)
 	}

@@ -71,7 +71,12 @@ func TestEachKeepsItsRuntime(t *testing.T) {
 
 func TestChooseRuntime(t *testing.T) {
 	const good = "crun version 1.27.1\n+SYSTEMD +CAP +SECCOMP +YAJL"
-	for name, c := range map[string]struct{ says, controllers, refusal string }{
+	for name, c := range map[string]struct {
+		says, controllers, refusal string
+		v2                         bool
+	}{
+		"v2":              {says: good + " +EBPF", v2: true},
+		"v2 without eBPF": {says: good, v2: true, refusal: "without eBPF"},
 		"good":            {says: good},
 		"newer":           {says: "crun version 2.0\n+SECCOMP"},
 		"missing":         {refusal: "not found"},
@@ -85,6 +90,9 @@ func TestChooseRuntime(t *testing.T) {
 			t.Setenv("PATH", dir)
 			want := filepath.Join(dir, "crun")
 			files := map[string]string{filepath.Join(dir, "unified/cgroup.controllers"): c.controllers + "\n"}
+			if c.v2 {
+				files[filepath.Join(dir, "cgroup.controllers")] = "cpu memory\n"
+			}
 			if c.says != "" {
 				files[want] = "#!/bin/sh\necho '" + c.says + "'\n"
 			}
