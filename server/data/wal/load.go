@@ -34,6 +34,8 @@ type target struct {
 	database
 	// flags are those of the server that is to use the data.
 	flags []string
+	// stays is whether the data must reach the disk, which those of a proof need not.
+	stays bool
 	// mysql is nil for Postgres.
 	mysql *mysql
 }
@@ -44,6 +46,7 @@ func (a archive) load(ctx context.Context, p api.Point, into target) error {
 	if err != nil {
 		return err
 	}
+	into.stays = true
 	var failed error
 	for _, r := range c.ways(p) {
 		rest, err := a.loadBase(ctx, r, into)
@@ -112,7 +115,7 @@ func (a archive) unpack(ctx context.Context, b *base, into target) error {
 			words.Replace(b.flavour), words.Replace(flavour))
 	}
 	return pipe(func(w io.Writer) error { return a.copyBase(ctx, b, w) }, func(r io.Reader) error {
-		err := into.shell(ctx, unpackScript, r, nil)
+		err := into.shell(ctx, fmt.Sprintf("stays=%t\n%s", into.stays, unpackScript), r, nil)
 		if _, exited := errors.AsType[*helper.ExitError](err); exited {
 			// tar can stumble over damage before the checksum at the end shows it. Then pipe returns that error.
 			_, _ = io.Copy(io.Discard, r)
