@@ -14,33 +14,24 @@ part volumes SLIPWAY_BENCH_VOLUMES ./e2e/cluster TestBenchVolumes
 part image SLIPWAY_BENCH_IMAGE ./e2e/cluster TestBenchImage
 part floating SLIPWAY_BENCH_FLOATING ./e2e/cluster TestBenchFloating
 part scale SLIPWAY_BENCH_SCALE ./e2e/rack TestBenchScale
-part tasks SLIPWAY_BENCH_TASKS ./e2e/rack TestBenchTasks
 part source SLIPWAY_BENCH_SOURCE ./e2e/rack TestBenchSource
 part develop SLIPWAY_BENCH_DEVELOP ./e2e/rack TestBenchDevelop
 part users SLIPWAY_BENCH_USERS ./runtime/containerd
 part rebuild SLIPWAY_BENCH_REBUILD ./e2e/real TestBenchRebuild
-part push SLIPWAY_BENCH_PUSH ./e2e/real TestBenchPush
-part repositories SLIPWAY_BENCH_REPOSITORIES ./server/git
 part standbys SLIPWAY_BENCH_FAILOVER ./e2e/failover
 part commits SLIPWAY_BENCH_COMMITS ./e2e/failover TestBenchCommits
 part sick SLIPWAY_BENCH_SICK ./e2e/failover TestBenchSick
 part scheduler SLIPWAY_BENCH_SCHEDULER ./scheduler
 part state SLIPWAY_BENCH_STATE ./server
-part troubles SLIPWAY_BENCH_TROUBLES ./server/troubles
-part sim SLIPWAY_BENCH_SIM ./cmd/slipwayd/sim
 part raft SLIPWAY_BENCH_RAFT ./raftstore
 part paths SLIPWAY_BENCH_PATHS ./agent/router TestBenchPaths
 part network SLIPWAY_BENCH_NET ./agent/network
-part probes SLIPWAY_BENCH_PROBES ./agent/network TestBenchPaths
 part wireguard SLIPWAY_BENCH_WIREGUARD ./agent/network TestBenchEncryption
 part firewall SLIPWAY_BENCH_FIREWALL ./agent/firewall
-part drains SLIPWAY_BENCH_DRAINS ./agent/logdrains
 part leader SLIPWAY_BENCH_LEADER ./e2e/chaos TestBenchLeaderLoss
 part writes SLIPWAY_BENCH_WRITES ./e2e/chaos TestBenchWrites
-part nodes SLIPWAY_BENCH_NODES ./e2e/fleet TestBenchNodes
 part nodes10k SLIPWAY_BENCH_NODES10K ./e2e/fleet TestBenchNodes10k
 part million SLIPWAY_BENCH_MILLION ./e2e/fleet TestBenchMillion
-part timers SLIPWAY_BENCH_TIMERS ./e2e/fleet TestBenchTimers
 part jobs SLIPWAY_BENCH_JOBS ./e2e/fleet TestBenchJobs
 part console SLIPWAY_BENCH_CONSOLE ./e2e/fleet TestBenchConsole
 

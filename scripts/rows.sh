@@ -2,29 +2,33 @@
 # What bench.sh and peers.sh share. part runs a test that writes rows of e2e/bench. table prints all rows, writes them
 # to the file in $1 of the script, and fails if a part has failed.
 #
-# RUN is a regular expression for the names of the parts. With BESIDE, each part with a rack runs again at once, with
-# the programs of that commit.
+# RUN is a regular expression for the names of the parts. BESIDE has words COMMIT or COMMIT:PARTS, where PARTS is such an
+# expression too. These parts run again at once, with the programs of that commit, if they have a rack.
 out=$1
 rows=$(mktemp -d)
 trap 'rm -rf "$rows"' EXIT
 go=${GO:-go}
 failed='' names='' count=100
-beside=
-[ -z "${BESIDE:-}" ] || beside=$(git rev-parse --verify --short=8 "$BESIDE^{commit}")
+set -f # the words are no patterns of files
+for word in ${BESIDE:-}; do git rev-parse --verify "${word%%:*}^{commit}" >/dev/null; done
 
 part() { # NAME VARIABLE PACKAGE [TEST [FLAG...]]
 	names="$names $1"
 	echo "$1" | grep -qE -- "${RUN:-}" || return 0
 	measure '' "$@"
-	case $3 in ./e2e/*) [ -z "$beside" ] || measure "$beside" "$@" ;; esac
+	case $3 in ./e2e/*) ;; *) return 0 ;; esac
+	for word in ${BESIDE:-}; do
+		case $word in *:*) echo "$1" | grep -qE -- "${word#*:}" || continue ;; esac
+		measure "$(git rev-parse --short=8 "${word%%:*}^{commit}")" "$@"
+	done
 }
 
 measure() { # COMMIT, and the arguments of part
 	count=$((count + 1))
 	commit=$1 name=$2${1:+@$1} variable=$3 package=$4 test=${5:-TestBench} file=$rows/$count began=$(date +%s)
 	shift $(($# < 5 ? $# : 5))
-	if env "SLIPWAY_BESIDE=$commit" "$variable=$file" "$go" test -count=1 -timeout 30m -run "^$test\$" -v "$package" \
-		-args "$@" >"$file.log" 2>&1 && [ -s "$file" ]; then
+	if env "SLIPWAY_BESIDE=$commit" "$variable=$file" "$go" test -vet=off -count=1 -timeout 30m -run "^$test\$" -v \
+		"$package" -args "$@" >"$file.log" 2>&1 && [ -s "$file" ]; then
 		jq --arg suffix "${commit:+@$commit}" 'map(.name += $suffix)' "$file" >"$file.json"
 	else
 		cat "$file.log" >&2
@@ -39,6 +43,7 @@ table() {
 		exit 2
 	fi
 	echo '[]' >"$rows/none.json"
+	set +f
 	jq -s add "$rows"/*.json >"$out"
 	jq -r '["name","value","unit","against","value","ratio","note"],
 		(.[] | [.name, .value, .unit, .against, .against_value, .ratio, .note]) | @tsv' "$out" |

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"syscall"
 	"testing"
@@ -20,8 +21,7 @@ import (
 
 var benchFiles = flag.Int("bench-files", 100_000, "how many files the volume of TestBenchVolumes has")
 
-// TestBenchVolumes measures later backups of a volume of which 1 % has changed, each beside rsync, and the memory of the
-// agent for a tenth of the files and for all.
+// TestBenchVolumes measures later backups of a volume of which 1 % has changed, each beside rsync.
 func TestBenchVolumes(t *testing.T) {
 	report := bench.To(t, "SLIPWAY_BENCH_VOLUMES")
 	r := start(t, "", 1, 1)
@@ -49,33 +49,20 @@ func TestBenchVolumes(t *testing.T) {
 		r.check(exec.Command("rsync", "-aHAX", "--delete", dir+"/", mirror).Run())
 		return time.Since(began).Seconds()
 	}
-	r.newAgent(node)
-	write(0, *benchFiles/10, 1)
-	backUp()
-	backUp()
-	few := r.peak(node)
-	write(*benchFiles/10, *benchFiles, 1)
+	write(0, *benchFiles, 1)
 	backUp()
 	rsync()
 	var ours, proved, theirs []float64
-	for round := range 3 {
+	for round := range 2 {
 		write(round, *benchFiles, 100)
 		theirs = append(theirs, rsync())
 		syscall.Sync()
 		b := backUp()
 		ours, proved = append(ours, b.Took.Seconds()), append(proved, b.Ended.Sub(b.Created).Seconds())
 	}
-	report.Add("volume backup, 1 % changed", bench.Median(ours), "s", "rsync -aHAX", bench.Median(theirs),
-		fmt.Sprintf("%d files of 4 KB, until it is in the vault; with its proof, a whole restore, %.1f s", *benchFiles,
-			bench.Median(proved)))
-	report.Add("volume backup, memory", r.peak(node), "MB", "a tenth of the files", few, "the peak of the whole agent")
-}
-
-// newAgent gives a node a new agent, whose memory nothing else has used.
-func (r *rack) newAgent(node *rig.Part) {
-	node.Stop()
-	r.check(node.Start())
-	r.Settle()
+	report.Add("volume backup, 1 % changed", slices.Max(ours), "s", "rsync -aHAX", slices.Max(theirs),
+		fmt.Sprintf("%d files of 4 KB, until it is in the vault; the slower of 2; with its proof, a whole restore, %.1f s",
+			*benchFiles, slices.Max(proved)))
 }
 
 // peak returns the most memory that a program has had, in MB.

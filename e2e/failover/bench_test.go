@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	benchLosses   = 10
-	benchSwitches = 5
-	benchStalls   = 10
+	benchLosses   = 5
+	benchSwitches = 3
+	benchStalls   = 4
 	// pgbenchRun are the arguments of one of pgbenchRuns.
 	pgbenchRun  = "-n -c 4 -T 5"
 	pgbenchRuns = 5

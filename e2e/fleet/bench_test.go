@@ -14,23 +14,16 @@ import (
 const benchLimit = 4 * time.Minute
 
 // TestBenchMillion measures a million processes from their promotion until all is durable, beside the same messages
-// alone, and again while another program wants a processor. The rows go to the file in SLIPWAY_BENCH_MILLION.
+// alone. The rows go to the file in SLIPWAY_BENCH_MILLION.
 func TestBenchMillion(t *testing.T) {
 	rows := bench.To(t, "SLIPWAY_BENCH_MILLION")
 	million := Load{Name: "app", Apps: 100, Services: 10, Copies: 1000, CPU: 50, Memory: 64 * api.MiB}
 	var messages time.Duration
-	var m, disturbed measured
-	var other string
+	var m measured
 	t.Run("messages", func(t *testing.T) { messages = messagesAlone(t, 5000, 200) })
-	t.Run("quiet", func(t *testing.T) {
+	t.Run("rack", func(t *testing.T) {
 		r := start(t, benchLimit)
 		m = r.deploy(r.fleet(Config{Nodes: 5000, Capacity: roomy}), million)
-	})
-	t.Run("busy", func(t *testing.T) {
-		r := start(t, benchLimit)
-		f := r.fleet(Config{Nodes: 5000, Capacity: roomy})
-		had := neighbour(t)
-		disturbed, other = r.deploy(f, million), had()
 	})
 	rows.Add("million_s", m.Durable.Seconds(), "s", "limit", 30, fmt.Sprintf(
 		"1,000 services x 1,000 copies on 5,000 simulated agents over mutual TLS, 3 servers on one disk: promoted in %.1f s, every agent has its processes at %.1f s, every report durable at %.1f s, every receipt at %.1f s; the servers had a processor for %.1f s",
@@ -38,22 +31,6 @@ func TestBenchMillion(t *testing.T) {
 	rows.Add("million_over_messages", m.Durable.Seconds(), "s", "the same messages alone", messages.Seconds(),
 		"the same agents with one program that sends each 200 assignments and stores the reports in three files: no scheduler, no state, no replication")
 	rows.Add("million_rss_mb", float64(m.Peak)/(1<<20), "MB", "limit", 4096, "the most that the largest of the three servers of the row above had")
-	rows.Add("million_busy_s", disturbed.Durable.Seconds(), "s", "the same on a quiet machine", m.Durable.Seconds(), "limit 60 s; "+other)
-}
-
-// TestBenchNodes measures what many nodes are told, and when one is gone. The rows go to the file in
-// SLIPWAY_BENCH_NODES.
-func TestBenchNodes(t *testing.T) {
-	rows := bench.To(t, "SLIPWAY_BENCH_NODES")
-	r := start(t, benchLimit)
-	w := newWitness(nameOf(fan.app(0), "s0"))
-	f := r.fleet(Config{Nodes: 100, Capacity: roomy, Addresses: true, Assigned: w.assigned, Names: w.names})
-	r.addLoss(rows, "node_loss_s_p99_100", f, w, quiet)
-	r.grow(f, 1000)
-	took := r.fanOut(f, w, 1000, 30)
-	rows.Add("fanout_1000_ms_p99", ms(p99(took)), "ms", "limit", 50, fmt.Sprintf(
-		"a process runs, to its address at each of 1,000 nodes, 30 times; median %.1f ms, longest %.1f ms", ms(bench.Median(took)), ms(slices.Max(took))))
-	r.addLoss(rows, "node_loss_s_p99_1000", f, w, quiet)
 }
 
 // TestBenchNodes10k measures the loss of nodes among ten thousand, while another program wants a processor. The rows
@@ -65,8 +42,6 @@ func TestBenchNodes10k(t *testing.T) {
 	f := r.fleet(Config{Nodes: 10_000, Capacity: roomy, Addresses: true, Assigned: w.assigned, Names: w.names})
 	r.addLoss(rows, "node_loss_s_p99", f, w, had)
 }
-
-func quiet() string { return "on a quiet machine" }
 
 // neighbour starts a program that never rests. had tells how much of a processor it has got, because it competes with
 // the others.

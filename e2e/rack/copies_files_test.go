@@ -1,6 +1,7 @@
 package rack
 
 import (
+	"flag"
 	"fmt"
 	"strings"
 	"testing"
@@ -10,6 +11,8 @@ import (
 	"slipway/e2e/bench"
 	"slipway/e2e/need"
 )
+
+var restoredMB = flag.Int("restored-mb", 1024, "the size of the database of TestBenchClone")
 
 // systemID is the same in a copy of the files of a server, and another one after a dump.
 const systemID = "SELECT system_identifier FROM pg_control_system()"
@@ -58,13 +61,14 @@ func TestLargeDatabasesAreCopiedAsFiles(t *testing.T) {
 	a.cloned("rows").has("database", "1 3")
 }
 
-// TestBenchClone measures copies of a large Postgres. The rows go to the file in SLIPWAY_BENCH_CLONE.
+// TestBenchClone measures copies and a restore of a large Postgres. The rows go to the file in SLIPWAY_BENCH_CLONE.
 func TestBenchClone(t *testing.T) {
 	rows := bench.To(t, "SLIPWAY_BENCH_CLONE")
 	a := start(t).archived("large", strings.Replace(migrated, "mem: 128", "mem: 1024", 1))
 	a.fill(*restoredMB)
 	a.Must("resources", "backup", "database", "--base", "-a", a.app)
 	floors := []time.Duration{a.baseBackup(), a.baseBackup(), a.baseBackup()}
+	point := api.FormatMoment(time.Now())
 
 	a.Must("env", "set", "MIGRATION=SELECT 2", "-a", a.app)
 	a.Must("promote", "--rehearse", "-a", a.app)
@@ -83,6 +87,12 @@ func TestBenchClone(t *testing.T) {
 		fmt.Sprintf("%d MB, by CLI until the clone is live, with its hook; once", *restoredMB))
 	rows.Add("rehearsal_copy", d.Rehearsal.Copies[0].Took.Seconds(), "s", "pg_basebackup", floor,
 		"until the copy accepts connections; once")
+
+	a.Must("apps", "delete", clone.app, "--yes") // its base backup would slow the restore
+	began = time.Now()
+	a.restore("--at", point)
+	rows.Add("restore_to_a_point", time.Since(began).Seconds(), "s", "pg_basebackup", floor,
+		"by CLI until the database accepts connections; once; limit 2 times")
 }
 
 // baseBackup returns how long pg_basebackup takes inside the container of the database.
