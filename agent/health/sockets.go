@@ -41,8 +41,11 @@ func Clients(pid, port int) (map[string]int, error) {
 
 // eachSocket passes on the lines of /proc/<pid>/net/tcp and tcp6.
 func eachSocket(pid int, use func(line string)) error {
-	for _, file := range []string{"tcp", "tcp6"} {
-		f, err := os.Open(fmt.Sprintf("/proc/%d/net/%s", pid, file))
+	for _, family := range []string{"", "6"} {
+		if hasNoSockets(pid, family) {
+			continue
+		}
+		f, err := os.Open(fmt.Sprintf("/proc/%d/net/tcp%s", pid, family))
 		if err != nil {
 			return fmt.Errorf("sockets of process %d: %w", pid, err)
 		}
@@ -52,6 +55,13 @@ func eachSocket(pid int, use func(line string)) error {
 		f.Close()
 	}
 	return nil
+}
+
+// hasNoSockets asks the counter of a network namespace. To list its sockets, the kernel walks the table of the whole
+// machine, which takes milliseconds even if there are none.
+func hasNoSockets(pid int, family string) bool {
+	counts, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/sockstat%s", pid, family)) // without them, the list tells
+	return strings.Contains(strings.ReplaceAll(string(counts), "\n", " "), "TCP"+family+": inuse 0 ")
 }
 
 // listening parses one line of /proc/net/tcp. It returns false if the socket is not in the state LISTEN.
