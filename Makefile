@@ -63,7 +63,9 @@ lint:
 	done
 
 ## bench: figures beside a peer or a floor of the same run, also written to bench.json
-# RUN='source|image' chooses parts, and BESIDE=COMMIT measures that version too.
+# RUN='source|image' chooses parts, and BESIDE=COMMIT measures that version too. A $ in them is not for make.
+bench peers: override export RUN := $(value RUN)
+bench peers: override export BESIDE := $(value BESIDE)
 bench: node build
 	@scripts/install.sh haproxy wrk wg rsync patroni etcd pg_ctlcluster zstd
 	@SLIPWAY_INSTALL=1 scripts/bench.sh $(CURDIR)/bench.json

@@ -8,6 +8,7 @@ import (
 	"net/http/cookiejar"
 	"net/url"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -58,8 +59,10 @@ func TestBenchConsole(t *testing.T) {
 		"processor time of all servers, less what they use without pages, for /console/"+busiest.page)
 }
 
-// pages returns the address of each page in the console's matrix of rights, but for that of one proposal: the app has
-// none.
+var noPage = regexp.MustCompile(`(/download|proposals/\{id\}|\{resource\})$`)
+
+// pages returns the address of each page in the console's matrix of rights, but for those of a proposal and a
+// database: the app has none.
 func (r *rack) pages(app api.AppName) (pages []string) {
 	matrix, err := os.ReadFile("../../server/console/testdata/rights.txt")
 	if err != nil {
@@ -74,12 +77,12 @@ func (r *rack) pages(app api.AppName) (pages []string) {
 	if err != nil || len(update.Processes) == 0 {
 		r.T.Fatalf("the deployment is %+v: %v", update, err)
 	}
-	fill := strings.NewReplacer("{$}", "", "{app}", string(app), "{node}", update.Processes[0].Node,
+	fill := strings.NewReplacer("{$}", "", "{page}", "status", "{app}", string(app), "{node}", update.Processes[0].Node,
 		"{process}", string(update.Processes[0].ID), "deployments/{id}", "deployments/"+string(d.ID),
 		"releases/{id}", "releases/"+string(d.Release), "builds/{id}", "builds/"+string(update.Release.Build))
 	for line := range strings.Lines(string(matrix)) {
 		words := strings.Fields(line)
-		if words[0] == "GET" && !strings.HasSuffix(words[1], "/download") && !strings.HasSuffix(words[1], "proposals/{id}") {
+		if words[0] == "GET" && !noPage.MatchString(words[1]) {
 			pages = append(pages, fill.Replace(words[1]))
 		}
 	}

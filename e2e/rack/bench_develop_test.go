@@ -118,7 +118,7 @@ func goEdit(r *rack, rows *bench.Report) {
 	const count = "fmt.Sprint(counts[name])"
 	served := edit("main.go", count, count+` + "%s"`)
 	var alone []time.Duration
-	r.Must("exec", "web", "-a", "shop", "--", "sh", "-c", "mkdir /tmp/alone && cp go.mod go.sum main.go /tmp/alone")
+	r.Must("exec", "web", "-a", "shop", "--", "sh", "-c", "mkdir /tmp/alone && cp go.mod go.sum *.go *.html /tmp/alone")
 	for i := range 6 {
 		began := time.Now()
 		r.Must("exec", "web", "-a", "shop", "--", "sh", "-c",
