@@ -377,7 +377,9 @@ func (s *Server) Run(ctx context.Context) error {
 		ReadHeaderTimeout: 10 * time.Second, ConnContext: open.Context, ConnState: open.Changed,
 		ErrorLog: slog.NewLogLogger(s.cfg.Log.Handler(), slog.LevelDebug)}
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return s.lead(ctx) })
+	leading, stopLeading := context.WithCancel(ctx)
+	defer stopLeading()
+	group.Go(func() error { return s.lead(leading) })
 	group.Go(func() error { return s.keepContent(ctx) })
 	if !s.isDrill() { // which reads only what it needs from the bucket
 		group.Go(func() error { s.vault.Run(ctx); return nil })
@@ -419,6 +421,8 @@ func (s *Server) Run(ctx context.Context) error {
 	})
 	group.Go(func() error {
 		<-ctx.Done()
+		// The contexts below ctx end a moment after it. Until then, work would record a cut stream as its own failure.
+		stopLeading()
 		s.grpc.Stop()
 		if err := web.Close(); err != nil {
 			return fmt.Errorf("close the registry: %w", err)
