@@ -84,7 +84,7 @@ func startPlatform(t *testing.T, which string) Platform {
 		return SlipwayPlatform(t, "Slipway with "+versionOf(t, "runc"), "")
 	case "crun":
 		crun := need.Conda(t, "crun=1.27") + "/bin/crun"
-		return SlipwayPlatform(t, "Slipway with "+versionOf(t, crun), "", "--runtime", crun)
+		return CrunPlatform(t, "Slipway with "+versionOf(t, crun), crun)
 	}
 	return SlipwayPlatform(t, "Slipway in "+which, which)
 }

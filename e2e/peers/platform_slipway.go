@@ -19,23 +19,40 @@ type slipway struct {
 	name string
 }
 
-// SlipwayPlatform starts a rack with the programs in bin, or with those of this source if that is "". The node gets
-// these flags.
-func SlipwayPlatform(t *testing.T, name, bin string, flags ...string) Platform {
+// SlipwayPlatform starts a rack with the programs in bin, or with those of this source if that is "".
+func SlipwayPlatform(t *testing.T, name, bin string) Platform {
+	t.Helper()
+	return startSlipway(t, name, bin)
+}
+
+// startSlipway gives the flags to the node.
+func startSlipway(t *testing.T, name, bin string, flags ...string) *slipway {
 	t.Helper()
 	r := rig.Start(t, rig.Config{Servers: 1, Nodes: 1, Bin: bin, Prepare: func(r *rig.Rack) []string {
 		r.Nodes()[0].AddFlags(flags...)
 		return nil
 	}})
-	t.Cleanup(func() {
-		if strings.Contains(r.Nodes()[0].Output(), "what crun could not") {
-			t.Error("the figures are not those of crun")
-		}
-	})
 	s := &slipway{r, name}
 	registry, err := r.Registry()
 	s.check(err)
 	_, err = images.Push(t.Context(), registry, "library/"+imageName, busybox(t))
+	s.check(err)
+	return s
+}
+
+// CrunPlatform starts a rack whose containers get crun. So they have no user namespaces, like those of the peers.
+func CrunPlatform(t *testing.T, name, crun string) Platform {
+	t.Helper()
+	s := startSlipway(t, name, "", "--runtime", crun)
+	t.Cleanup(func() {
+		if strings.Contains(s.Nodes()[0].Output(), "what crun could not") {
+			t.Error("the figures are not those of crun")
+		}
+	})
+	file, err := s.ExportRack(t.Context())
+	s.check(err)
+	file.Settings.UserNamespaces = api.NamespacesAsked
+	_, err = s.ApplyRack(t.Context(), file, client.Apply{})
 	s.check(err)
 	return s
 }

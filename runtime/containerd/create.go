@@ -39,8 +39,12 @@ func (e *Engine) Create(ctx context.Context, s runtime.Spec) error {
 		return err
 	}
 	defer end()
+	// crun opens the sources of mounts only after it has joined a user namespace, from where it cannot reach ours.
+	if e.cfg.Runtime == "" || s.Users != 0 {
+		return e.create(ctx, s, "")
+	}
 	err = e.create(ctx, s, e.cfg.Runtime)
-	if e.cfg.Runtime == "" || err == nil || !strings.Contains(err.Error(), "OCI runtime create failed") {
+	if err == nil || !strings.Contains(err.Error(), "OCI runtime create failed") {
 		return err
 	}
 	// crun cannot do all that runc can, such as a mount on a link that leads nowhere. It may also have been removed.

@@ -1,6 +1,8 @@
 package containerd
 
 import (
+	"errors"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,6 +11,7 @@ import (
 	"slipway/api"
 	"slipway/e2e/hosts"
 	"slipway/e2e/need"
+	"slipway/internal/userns"
 	"slipway/runtime"
 	"slipway/runtime/runtimetest"
 )
@@ -21,7 +24,7 @@ func TestWithCrun(t *testing.T) {
 	need.Long(t)
 	need.Containers(t)
 	crun := need.Conda(t, "crun=1.27") + "/bin/crun"
-	const tests = "TestSuite|TestEachKeeps|TestLimitsReach|TestLastWords|TestNobodyStays"
+	const tests = "TestSuite|TestEachKeeps|TestCrunIsNotTried|TestLimitsReach|TestLastWords|TestNobodyStays"
 	rig, err := hosts.New(hosts.Config{Dir: t.TempDir(), Names: []string{"crun"}, Bound: true})
 	if err != nil {
 		t.Fatal(err)
@@ -32,6 +35,25 @@ func TestWithCrun(t *testing.T) {
 	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
 	if err := cmd.Run(); err != nil {
 		t.Error(err)
+	}
+}
+
+// TestCrunIsNotTriedInAUserNamespace: it would fail, and the start would take twice as long.
+func TestCrunIsNotTriedInAUserNamespace(t *testing.T) {
+	need.Parent(t, crunVariable)
+	m := newMachine(t)
+	var log strings.Builder
+	m.engine.cfg.Log = slog.New(slog.NewTextHandler(&log, nil))
+	ref := m.push(t, runtimetest.Image{})
+	if _, err := m.engine.Pull(t.Context(), ref, nil); err != nil {
+		t.Fatal(err)
+	}
+	s := runtime.Spec{ID: "pusers", Image: ref, Command: []string{"sleep", "1000"}, Users: userns.Numbered(7)}
+	if err := errors.Join(m.engine.Create(t.Context(), s), m.engine.Remove(t.Context(), s.ID)); err != nil {
+		t.Fatal(err)
+	}
+	if strings.Contains(log.String(), "crun") {
+		t.Error(log.String())
 	}
 }
 
