@@ -12,7 +12,7 @@ export CGO_ENABLED = 0
 export GOFLAGS    := $(filter-out -trimpath -ldflags=%,$(GOFLAGS)) -trimpath -ldflags=-s
 
 .PHONY: up down cluster cluster-down test ci long lint bench peers build cli deb release reproducible audit generate
-.PHONY: reference fmt clean help node
+.PHONY: reference site fmt clean help node
 
 ## up: start a rack and deploy examples/hello; DOMAIN=apps.example.com opens it to the world
 ifdef DOMAIN
@@ -88,7 +88,7 @@ cli:
 		GOOS=$$system GOARCH=$$arch $(GO) build -ldflags '$(LDFLAGS)' -o "$(OUT)/slipway-$$system-$$arch$$end" ./cmd/slipway || exit 1; \
 	done; done
 
-## deb: the Debian package, in bin/ (see docs/install.md)
+## deb: the Debian package, in bin/ (see docs/reference/install.md)
 deb: OUT = bin
 deb:
 	$(GO) build -ldflags '$(LDFLAGS)' -o '$(OUT)/' ./cmd/slipway ./cmd/slipwayd ./cmd/sliplog ./cmd/slipbox
@@ -114,10 +114,14 @@ generate:
 	GOBIN=$(CURDIR)/bin/tools $(GO) install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.1
 	PATH=$(CURDIR)/bin/tools:$$PATH $(GO) generate ./api/pb
 
-## reference: docs/cli.md and docs/slipwayd.md from the help of the commands, and the description of the HTTP API
+## reference: the pages with the help of the commands, and the description of the HTTP API
 reference:
 	UPDATE=1 $(GO) test -vet=off -count=1 -run '^TestDescription$$' ./server/httpapi
 	UPDATE=1 $(GO) test -vet=off -count=1 -run '^TestReference$$' ./cmd/slipway ./cmd/slipwayd
+
+## site: the manual as a static site with search, in bin/site
+site:
+	@scripts/site.sh bin/site
 
 ## fmt: format the code
 fmt:

@@ -12,7 +12,7 @@ import (
 	"slipway/api"
 )
 
-// metrics are the agent's own metrics. docs/metrics.md describes them.
+// metrics are the agent's own metrics. docs/reference/metrics.md describes them.
 type metrics struct {
 	actions  *prometheus.HistogramVec
 	failures *prometheus.CounterVec

@@ -26,7 +26,7 @@ const (
 // series returns the labels of all metrics: those that metrics.md describes, and those that every program has.
 func series(t *testing.T) map[string][]string {
 	t.Helper()
-	page, err := os.ReadFile("metrics.md")
+	page, err := os.ReadFile("reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,7 +22,7 @@ func notSupported() string {
 
 // TestConvox compares the table in convox.md with the routes of the API. -rewrite updates the page.
 func TestConvox(t *testing.T) {
-	b, err := os.ReadFile("convox.md")
+	b, err := os.ReadFile("reference/convox.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +41,7 @@ func TestConvox(t *testing.T) {
 	if !*rewrite {
 		t.Fatalf("convox.md is out of date; run: go test ./docs -rewrite\nhave:\n%s\nwant:\n%s", have, want)
 	}
-	if err := os.WriteFile("convox.md", []byte(strings.Replace(page, have, want, 1)), 0o644); err != nil {
+	if err := os.WriteFile("reference/convox.md", []byte(strings.Replace(page, have, want, 1)), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -10,10 +10,10 @@ import (
 	"testing"
 )
 
-// TestImportFromGo runs the commands in docs/go.md, with this repository in place of the one that the page names.
+// TestImportFromGo runs the commands in docs/reference/go.md, with this repository in place of the one that the page names.
 func TestImportFromGo(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("go.md")
+	page, err := os.ReadFile("reference/go.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// TestGoodWordsHaveTests: each row of good-words.md names tests, and they exist.
+// TestGoodWordsHaveTests: each row of e2e/GOOD-WORDS.md names tests, and they exist.
 func TestGoodWordsHaveTests(t *testing.T) {
-	page, err := os.ReadFile("good-words.md")
+	page, err := os.ReadFile("../e2e/GOOD-WORDS.md")
 	if err != nil {
 		t.Fatal(err)
 	}

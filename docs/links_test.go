@@ -16,7 +16,7 @@ var (
 	// A path of the repository in inline code: `packaging/prometheus/alerts.yml`.
 	pathRule = regexp.MustCompile("`(packaging/[a-z/.]+)`")
 	// A page that a message, a comment or a runbook names, perhaps with an anchor or a quoted heading.
-	mentionRule = regexp.MustCompile(`(?:^|[^\w/]|\.\./)(?:docs|/usr/share/doc/slipway)/([a-z-]{2,}\.md)(?:#([\w-]+)|, "([^"]+)")?`)
+	mentionRule = regexp.MustCompile(`(?:^|[^\w/]|\.\./)(?:docs|/usr/share/doc/slipway)/((?:[a-z]+/)?[a-z-]{2,}\.md)(?:#([\w-]+)|, "([^"]+)")?`)
 	punctuation = regexp.MustCompile(`[^\pL\pN_ -]`)
 )
 

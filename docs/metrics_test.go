@@ -89,7 +89,7 @@ func TestMetrics(t *testing.T) {
 // check compares the table in each section with the metrics, or updates it.
 func check(t *testing.T, tables map[string]string) {
 	t.Helper()
-	b, err := os.ReadFile("metrics.md")
+	b, err := os.ReadFile("reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -117,7 +117,7 @@ func check(t *testing.T, tables map[string]string) {
 		page = strings.Replace(page, have, want, 1)
 	}
 	if *rewrite {
-		if err := os.WriteFile("metrics.md", []byte(page), 0o644); err != nil {
+		if err := os.WriteFile("reference/metrics.md", []byte(page), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -26,7 +26,7 @@ func TestRulesOfOperations(t *testing.T) {
 			table += fmt.Sprintf("| %s | %s | %s |\n", names([]api.OperationKind{kind}), names(refused), names(waits))
 		}
 	}
-	checkTable(t, "operations.md", table)
+	checkTable(t, "reference/operations.md", table)
 }
 
 // TestMapOfServer: server/DESIGN.md lists each package below server, with the first sentence of its comment.

@@ -11,7 +11,7 @@ import (
 
 // TestTheExampleOfSchedulingCanRun: it is a valid manifest, and asks for no port that a router has by default.
 func TestTheExampleOfSchedulingCanRun(t *testing.T) {
-	page, err := os.ReadFile("scheduling.md")
+	page, err := os.ReadFile("reference/scheduling.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,8 +19,8 @@
 // problems are reported at once, and each only once.
 //
 // The limits in limits.go and internal/tree bound the cost of any text, so that a server can load manifests from
-// untrusted users. testdata/attributes.txt shows the effect of each attribute, and docs/manifest.md describes it
-// (docs/convox.md, if it has none). A test checks that no key of the table is missing.
+// untrusted users. testdata/attributes.txt shows the effect of each attribute, and docs/reference/manifest.md or
+// docs/reference/convox.md describes it. A test checks that no key of the table is missing.
 //
 // # Dialects
 //

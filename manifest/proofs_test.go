@@ -98,7 +98,7 @@ var proofs = map[string]string{
 	"volumes":                                               "e2e/rack/kept_test.go copiesKeepTheirVolumes",
 }
 
-// TestProofs: for each of these keys that docs/manifest.md lists, a test uses it.
+// TestProofs: for each of these keys that docs/reference/manifest.md lists, a test uses it.
 func TestProofs(t *testing.T) {
 	t.Parallel()
 	var active []string

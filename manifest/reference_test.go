@@ -17,13 +17,14 @@ import (
 )
 
 // TestReference checks that the tables of the manual match the grammar: the keys that have an effect in manifest.md,
-// the others in convox.md, and the JSON in manifest-json.md. The last column of a key is written by hand; UPDATE=1
-// writes the others.
+// the others and second spellings in convox.md, and the JSON in manifest-json.md. The last column of a key is written
+// by hand; UPDATE=1 writes the others.
 func TestReference(t *testing.T) {
 	t.Parallel()
 	marked := regexp.MustCompile(`(?s)<!-- ((?:keys|json): [a-z ]+) -->.*?<!-- end -->`)
 	pages, meanings := map[string]string{}, map[string]string{}
-	for _, file := range []string{"../docs/manifest.md", "../docs/convox.md", "../docs/manifest-json.md"} {
+	for _, name := range []string{"manifest.md", "convox.md", "manifest-json.md"} {
+		file := "../docs/reference/" + name
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
@@ -31,8 +32,8 @@ func TestReference(t *testing.T) {
 		pages[file] = string(text)
 		for _, table := range marked.FindAllStringSubmatch(string(text), -1) {
 			for row := range strings.Lines(table[0]) {
-				if cells := strings.Split(row, "|"); len(cells) >= 6 {
-					meanings[table[1]+strings.Trim(cells[1], " `")] = strings.TrimSpace(strings.Join(cells[4:len(cells)-1], "|"))
+				if cells := strings.Split(row, "|"); len(cells) >= 5 {
+					meanings[table[1]+strings.Trim(cells[1], " `")] = strings.TrimSpace(cells[len(cells)-2])
 				}
 			}
 		}
@@ -104,40 +105,81 @@ func referenceKeys() (keys []referenceKey) {
 	return keys
 }
 
+// otherSpellings has the keys of Convox that mean the same as another key.
+var otherSpellings = map[string]string{
+	"appSettings":                              "logs",
+	"resources.NAME.provider":                  "type",
+	"nlb":                                      "balancers",
+	"internalAndExternal":                      "internal",
+	"agent.enabled":                            "agent",
+	"agent.ports":                              "ports",
+	"scale.autoscale":                          "scale.targets",
+	"scale.keda":                               "scale.targets",
+	"scale.targets.external":                   "scale.targets.queries",
+	"scale.count.min":                          "scale.min",
+	"scale.count.max":                          "scale.max",
+	"health.port.port":                         "health.port",
+	"liveness.port.port":                       "liveness.port",
+	"startupProbe.port.port":                   "startupProbe.port",
+	"nodeAffinityLabels":                       "affinities",
+	"nodeSelectorLabels":                       "constraints",
+	"volumeOptions[].awsEfs":                   "nfs",
+	"volumeOptions[].azureFiles":               "nfs",
+	"initContainer.volumeOptions[].awsEfs":     "nfs",
+	"initContainer.volumeOptions[].azureFiles": "nfs",
+}
+
+// within reports whether a path is a key, or below it.
+func within(path, key string) bool {
+	return path == key || strings.HasPrefix(path, key+".") || strings.HasPrefix(path, key+"[]")
+}
+
+// sameAs returns the key for which a key is another spelling, or "".
+func sameAs(path string) string {
+	for key, same := range otherSpellings {
+		if within(path, key) {
+			return same
+		}
+	}
+	return ""
+}
+
 // keyTables returns the tables of keys by their names. A key without effect stands for all keys below it.
 func keyTables(t *testing.T, meanings map[string]string) map[string]string {
 	t.Helper()
-	const without = "keys: without effect"
-	tables := map[string]string{without: "| key | known to | only on | meaning |\n|---|---|---|---|\n"}
-	add := func(table, path, second, third string) {
+	const without, other = "keys: without effect", "keys: other spellings"
+	tables := map[string]string{
+		without: "| key | known to | only on | meaning |\n|---|---|---|---|\n",
+		other:   "| key | holds | the same as | meaning |\n|---|---|---|---|\n",
+	}
+	add := func(table, path string, cells ...string) {
 		if meanings[table+path] == "" {
 			t.Errorf("%s has no meaning in the table %q", path, table)
 		}
 		if tables[table] == "" {
-			tables[table] = "| key | holds | known to | meaning |\n|---|---|---|---|\n"
+			tables[table] = "| key | holds | meaning |\n|---|---|---|\n"
 		}
-		tables[table] += fmt.Sprintf("| `%s` | %s | %s | %s |\n", path, second, third, meanings[table+path])
+		tables[table] += fmt.Sprintf("| `%s` | %s | %s |\n", path, strings.Join(cells, " | "), meanings[table+path])
 	}
 	last := "" // the last key without effect
 	for _, k := range referenceKeys() {
-		who := map[Dialect]string{"": "both", V2: "v2", V3: "v3", Slipway: "Slipway"}[k.in]
-		if k.acts == "yes" {
-			add("keys: "+k.section, k.path, k.holds, who)
-			continue
-		}
 		path := k.path
 		if strings.HasPrefix(k.section, "service ") {
 			path = "services.NAME." + path
 		}
-		if strings.HasPrefix(path, last+".") || strings.HasPrefix(path, last+"[]") {
-			continue
+		switch same := sameAs(k.path); {
+		case k.acts == "yes" && same != "":
+			add(other, path, k.holds, "`"+same+"`")
+		case k.acts == "yes":
+			add("keys: "+k.section, k.path, k.holds)
+		case !within(path, last):
+			last = path
+			platform, only := strings.CutSuffix(k.acts, " only")
+			if !only {
+				platform = ""
+			}
+			add(without, path, map[Dialect]string{"": "both", V2: "v2", V3: "v3", Slipway: "Slipway"}[k.in], platform)
 		}
-		last = path
-		platform, only := strings.CutSuffix(k.acts, " only")
-		if !only {
-			platform = ""
-		}
-		add(without, path, who, platform)
 	}
 	return tables
 }

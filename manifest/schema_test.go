@@ -70,7 +70,7 @@ func TestTheSchemaAcceptsTheExamples(t *testing.T) {
 // TestTheSchemaAcceptsTheManual: each block of YAML there that is a manifest without unknown keys.
 func TestTheSchemaAcceptsTheManual(t *testing.T) {
 	check, n := bySchema(t), 0
-	pages, _ := filepath.Glob("../docs/*.md") // the count shows a failure
+	pages, _ := filepath.Glob("../docs/*/*.md") // the count shows a failure
 	for _, name := range pages {
 		page, _ := os.ReadFile(name)
 		for _, block := range strings.Split(string(page), "```yaml\n")[1:] {

@@ -50,7 +50,10 @@ put 0644 packaging/etc/server.env packaging/etc/agent.env usr/share/slipway
 put 0755 packaging/pools/* usr/share/slipway/pools
 put 0644 packaging/prometheus/alerts.yml usr/share/slipway/prometheus
 put 0644 packaging/grafana/slipway.json usr/share/slipway/grafana
-put 0644 README.md docs/*.md usr/share/doc/slipway
+put 0644 docs/*.md docs/*.png usr/share/doc/slipway
+for folder in start guides rack trust reference; do
+	put 0644 docs/$folder/*.md usr/share/doc/slipway/$folder
+done
 gzip -9n <CHANGELOG.md >"$root/usr/share/doc/slipway/changelog.gz"
 chmod 0644 "$root/usr/share/doc/slipway/changelog.gz"
 output() { # output TO COMMAND…, a file below the root with what the command prints
@@ -65,8 +68,8 @@ for program in slipway slipwayd; do
 	output "usr/share/zsh/vendor-completions/_$program" "$native/$program" completion zsh
 	output "usr/share/fish/vendor_completions.d/$program.fish" "$native/$program" completion fish
 done
-output usr/share/man/man1/slipway.1 scripts/man.sh docs/cli.md 1 "$version"
-output usr/share/man/man8/slipwayd.8 scripts/man.sh docs/slipwayd.md 8 "$version"
+output usr/share/man/man1/slipway.1 scripts/man.sh docs/reference/cli.md 1 "$version"
+output usr/share/man/man8/slipwayd.8 scripts/man.sh docs/reference/slipwayd.md 8 "$version"
 gzip -9n "$root"/usr/share/man/man?/*
 
 install -d "$root/DEBIAN"

@@ -18,7 +18,7 @@ text=$(sed -e "1c\\
 \
 ## SEE ALSO\
 \
-**slipway**(1), **slipwayd**(8), /usr/share/doc/slipway/tutorial.md' "$page")
+**slipway**(1), **slipwayd**(8), /usr/share/doc/slipway/start/tutorial.md' "$page")
 roff=$(printf '%s\n' "$text" | ${GO:-go} tool go-md2man)
 
 # No hyphens in flags and paths, and no stretched lines.

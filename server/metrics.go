@@ -15,7 +15,7 @@ import (
 	"slipway/server/calls"
 )
 
-// metrics are the counters and histograms of the server. docs/metrics.md describes them.
+// metrics are the counters and histograms of the server. docs/reference/metrics.md describes them.
 type metrics struct {
 	commits  prometheus.Histogram
 	passes   prometheus.Histogram

@@ -180,7 +180,7 @@ func (c *cloudWatch) judge(err error) outcome {
 	case "InvalidParameterException":
 		o.Verdict = batchTooLarge // smaller batches find the line that AWS does not want
 	case "AccessDeniedException":
-		o.Problem += "; give the keys of the log drain the rights that docs/logs.md lists"
+		o.Problem += "; give the keys of the log drain the rights that docs/reference/logs.md lists"
 	case "UnrecognizedClientException", "ExpiredTokenException", "InvalidSignatureException":
 		o.Problem += "; add the log drain again with other keys"
 	case "ThrottlingException", "ServiceUnavailableException":

@@ -75,7 +75,7 @@ func TestCloudWatch(t *testing.T) {
 // TestCloudWatchRefuses: lines wait while AWS refuses calls, and a problem says why. What AWS has is not sent again.
 func TestCloudWatchRefuses(t *testing.T) {
 	for fault, want := range map[awsfake.Fault]string{
-		awsfake.Denied:   "is not authorized to perform: logs:PutLogEvents; give the keys of the log drain the rights that docs/logs.md lists (request request-1)",
+		awsfake.Denied:   "is not authorized to perform: logs:PutLogEvents; give the keys of the log drain the rights that docs/reference/logs.md lists (request request-1)",
 		awsfake.Expired:  "; add the log drain again with other keys (request request-1)",
 		awsfake.Throttle: "AWS refuses: ThrottlingException: Rate exceeded; the log drain tries again (request request-1)",
 	} {

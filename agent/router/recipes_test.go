@@ -23,13 +23,13 @@ import (
 // recipe returns the configuration for a program from the documentation.
 func recipe(t *testing.T, program string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/load-balancers.md")
+	page, err := os.ReadFile("../../docs/rack/load-balancers.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	m := regexp.MustCompile("(?s)```" + program + "\n(.*?)```").FindSubmatch(page)
 	if m == nil {
-		t.Fatalf("docs/load-balancers.md has no recipe for %s", program)
+		t.Fatalf("docs/rack/load-balancers.md has no recipe for %s", program)
 	}
 	return string(m[1])
 }

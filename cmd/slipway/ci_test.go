@@ -14,9 +14,9 @@ import (
 	"slipway/docs"
 )
 
-const ciPage = "../../docs/ci.md"
+const ciPage = "../../docs/guides/ci.md"
 
-// ciJobs returns the shell commands of the workflows in docs/ci.md, one text for each job. It leaves out the
+// ciJobs returns the shell commands of the workflows in docs/guides/ci.md, one text for each job. It leaves out the
 // installation of the CLI.
 func ciJobs() ([]string, error) {
 	page, err := os.ReadFile(ciPage)
@@ -74,7 +74,7 @@ func stepsShell(node yaml.Node) (string, error) {
 	return text.String(), nil
 }
 
-// TestCIDoc checks every command in docs/ci.md: a shell and the CLI must be able to parse it. The flags of the CLI of
+// TestCIDoc checks every command in docs/guides/ci.md: a shell and the CLI must be able to parse it. The flags of the CLI of
 // Convox are those in its documentation.
 func TestCIDoc(t *testing.T) {
 	page, err := os.ReadFile(ciPage)
@@ -122,7 +122,7 @@ func TestCIDoc(t *testing.T) {
 	}
 }
 
-// ci writes the shell commands of a job in docs/ci.md to a file: ci FILE JOB. The first job is 1. Instead of the
+// ci writes the shell commands of a job in docs/guides/ci.md to a file: ci FILE JOB. The first job is 1. Instead of the
 // migration, the job runs a command that the simulated agent knows.
 func ci(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {

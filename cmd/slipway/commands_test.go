@@ -2,7 +2,6 @@ package main
 
 import (
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -12,17 +11,17 @@ import (
 
 // TestDocs parses every command of this program in the documentation.
 func TestDocs(t *testing.T) {
-	files, err := filepath.Glob("../../docs/*.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	root, found := rootCommand(shell.New(nil, nil, nil, nil)), 0
-	for _, file := range append(files, "../../README.md", "../../packaging/prometheus/alerts.yml") {
+	pages := docs.Pages()
+	for _, file := range []string{"../../README.md", "../../packaging/prometheus/alerts.yml"} {
 		page, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, args := range docs.Commands(string(page), "slipway") {
+		pages[file] = string(page)
+	}
+	root, found := rootCommand(shell.New(nil, nil, nil, nil)), 0
+	for file, page := range pages {
+		for _, args := range docs.Commands(page, "slipway") {
 			found++
 			if _, rest, err := root.Find(args); err == nil && len(rest) == 0 {
 				continue // a sentence that names the command

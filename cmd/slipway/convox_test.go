@@ -12,10 +12,10 @@ import (
 	"slipway/docs"
 )
 
-// TestConvoxDoc checks that the tables about this CLI in docs/convox.md are up to date, and parses every command of the
+// TestConvoxDoc checks that the tables about this CLI in docs/reference/convox.md are up to date, and parses every command of the
 // page. UPDATE=1 rewrites the tables.
 func TestConvoxDoc(t *testing.T) {
-	const file = "../../docs/convox.md"
+	const file = "../../docs/reference/convox.md"
 	b, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

@@ -19,10 +19,10 @@ import (
 	"slipway/server/control"
 )
 
-// TestSchedulingDoc checks that docs/scheduling.md shows what the commands print on a rack with six nodes. UPDATE=1
+// TestSchedulingDoc checks that docs/reference/scheduling.md shows what the commands print on a rack with six nodes. UPDATE=1
 // rewrites the outputs.
 func TestSchedulingDoc(t *testing.T) {
-	const file = "../../docs/scheduling.md"
+	const file = "../../docs/reference/scheduling.md"
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

@@ -7,9 +7,9 @@ import (
 	"slipway/docs"
 )
 
-// TestReference checks that docs/cli.md has the help of every command. `make reference` rewrites it.
+// TestReference checks that docs/reference/cli.md has the help of every command. `make reference` rewrites it.
 func TestReference(t *testing.T) {
-	if err := docs.CheckReference("../../docs/cli.md", rootCommand(shell.New(nil, nil, nil, nil))); err != nil {
+	if err := docs.CheckReference("../../docs/reference/cli.md", rootCommand(shell.New(nil, nil, nil, nil))); err != nil {
 		t.Error(err)
 	}
 }

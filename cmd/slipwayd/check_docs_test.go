@@ -37,7 +37,8 @@ func operatorsCommands(t *testing.T) map[string][][]string {
 		return string(text)
 	}
 	for _, file := range []string{
-		"../../docs/install.md", "../../docs/operate.md", "../../docs/recover.md", "../../docs/troubleshoot.md",
+		"../../docs/reference/install.md", "../../docs/reference/machines.md", "../../docs/reference/recover.md",
+		"../../docs/rack/operate.md", "../../docs/rack/recover.md", "../../docs/rack/troubleshoot.md",
 		"../../packaging/prometheus/alerts.yml", "../../packaging/etc/server.env", "../../packaging/etc/agent.env",
 	} {
 		text := read(file)

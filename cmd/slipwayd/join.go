@@ -114,7 +114,7 @@ func (j *joining) checkRack() (known bool, err error) {
 		}
 		if _, trusts := id.Holds(); !slices.Contains(trusts, fingerprint) {
 			return false, api.Errorf(api.CodeConflict, "this machine is %s, and the token is for another rack or another CA; "+
-				"to move the machine, remove it from its rack and clean it, see docs/operate.md", id.Name())
+				"to move the machine, remove it from its rack and clean it, see docs/rack/operate.md", id.Name())
 		}
 		known = known || role == j.role
 	}

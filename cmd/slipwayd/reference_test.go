@@ -6,9 +6,9 @@ import (
 	"slipway/docs"
 )
 
-// TestReference checks that docs/slipwayd.md has the help of every command. `make reference` rewrites it.
+// TestReference checks that docs/reference/slipwayd.md has the help of every command. `make reference` rewrites it.
 func TestReference(t *testing.T) {
-	if err := docs.CheckReference("../../docs/slipwayd.md", rootCommand()); err != nil {
+	if err := docs.CheckReference("../../docs/reference/slipwayd.md", rootCommand()); err != nil {
 		t.Error(err)
 	}
 }

@@ -150,7 +150,7 @@ func (r *watched) heard(of api.MessageType, kinds []api.TroubleKind) {
 }
 
 // delivered waits until the rack has recorded that its channels have all messages. A leader that dies between sending
-// one and recording that makes the next leader send it again, as docs/alerts.md says.
+// one and recording that makes the next leader send it again, as docs/guides/alerts.md says.
 func (r *watched) delivered() {
 	r.Await("empty outboxes", time.Minute, func() (string, bool) {
 		out := r.Must("alerts", "--json")

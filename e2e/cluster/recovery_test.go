@@ -17,7 +17,7 @@ import (
 	"slipway/e2e/rig"
 )
 
-// TestRecoveries does one damage after another to a rack, and types what docs/recover.md advises. After each, the app
+// TestRecoveries does one damage after another to a rack, and types what docs/rack/recover.md advises. After each, the app
 // has its file, and the rack takes changes.
 func TestRecoveries(t *testing.T) {
 	need.Long(t)

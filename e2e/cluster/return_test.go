@@ -59,7 +59,7 @@ func (r *rack) newJoinToken(role string) {
 	r.must(os.WriteFile(r.File("join-"+role+".token"), token, 0o600))
 }
 
-// joinAgain does what docs/recover.md says under "Join a node again".
+// joinAgain does what docs/rack/recover.md says under "Join a node again".
 func (r *rack) joinAgain(node *rig.Part) {
 	r.T.Helper()
 	r.newJoinToken("agent")

@@ -77,7 +77,7 @@ func (r *rack) pages(app api.AppName) (pages []string) {
 	if err != nil || len(update.Processes) == 0 {
 		r.T.Fatalf("the deployment is %+v: %v", update, err)
 	}
-	fill := strings.NewReplacer("{$}", "", "{page}", "performance.md", "{app}", string(app), "{node}", update.Processes[0].Node,
+	fill := strings.NewReplacer("{$}", "", "{page...}", "trust/performance.md", "{app}", string(app), "{node}", update.Processes[0].Node,
 		"{process}", string(update.Processes[0].ID), "deployments/{id}", "deployments/"+string(d.ID),
 		"releases/{id}", "releases/"+string(d.Release), "builds/{id}", "builds/"+string(update.Release.Build))
 	for line := range strings.Lines(string(matrix)) {

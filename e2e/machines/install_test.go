@@ -125,7 +125,7 @@ func TestInterruptionsAndFailures(t *testing.T) {
 	if contexts := l.must("context"); !strings.Contains(contexts, other.Addr().String()) {
 		t.Error("the login of the first rack is lost")
 	}
-	l.fails([]string{"nodes", "add", other.root(), "--package", deb}, other.root()+" belongs to another rack", "docs/operate.md")
+	l.fails([]string{"nodes", "add", other.root(), "--package", deb}, other.root()+" belongs to another rack", "docs/rack/operate.md")
 	l.fails(install(deb, c.root(), other.root()), other.root()+" belongs to another rack")
 	l.fails([]string{"nodes", "reboot", "h1", "--yes", "--ssh", "h1=" + other.root()}, other.root()+" is not the machine h1")
 	l.check(other.PowerOff())

@@ -72,7 +72,7 @@ func behaviours(t *testing.T) (all []behaviour) {
 
 // TestEachDifferenceFromDockerIsInTheManual: the table of the manual has them all.
 func TestEachDifferenceFromDockerIsInTheManual(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/compose.md")
+	manual, err := os.ReadFile("../../docs/reference/compose.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -126,7 +126,7 @@ func TestTheHTTPAPI(t *testing.T) {
 
 // examples returns the code of the manual, by its language.
 func (u httpUser) examples() map[string]string {
-	page, err := os.ReadFile("../../docs/http-api.md")
+	page, err := os.ReadFile("../../docs/reference/http-api.md")
 	must(u.T, err)
 	all := map[string]string{}
 	for _, block := range regexp.MustCompile("(?s)```(\\w+)\n(.*?)```").FindAllStringSubmatch(string(page), -1) {

@@ -1,5 +1,5 @@
-# Alerts for a Slipway rack. They expect the jobs of docs/metrics.md: slipway-server, slipway-agent
-# and slipway-router. Each runbook says what to do first; docs/troubleshoot.md has the details.
+# Alerts for a Slipway rack. They expect the jobs of docs/reference/metrics.md: slipway-server, slipway-agent
+# and slipway-router. Each runbook says what to do first; docs/rack/troubleshoot.md has the details.
 groups:
   - name: slipway-servers
     rules:
@@ -16,7 +16,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Half of the servers or more do not answer; the rack accepts no changes.
-          runbook: Apps keep running. Start enough servers to have a majority again. If they are lost for good, recover from one survivor (docs/recover.md, "Recover from one survivor").
+          runbook: Apps keep running. Start enough servers to have a majority again. If they are lost for good, recover from one survivor (docs/reference/recover.md, "Recover from one survivor").
       - alert: SlipwayNoLeader
         expr: sum(slipway_leader) < 1
         for: 30s
@@ -51,7 +51,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: One in a hundred passes of the leader {{ $labels.instance }} takes {{ $value | humanizeDuration }}.
-          runbook: Placement and deployments are slow. Check whether other programs use the CPU, and whether commits are slow. Servers of large racks need more cores (docs/install.md, "Capacity").
+          runbook: Placement and deployments are slow. Check whether other programs use the CPU, and whether commits are slow. Servers of large racks need more cores (docs/rack/install.md, "Capacity").
   - name: slipway-nodes
     rules:
       - alert: SlipwayNodeDown

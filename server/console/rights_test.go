@@ -73,7 +73,7 @@ func sample(path string) (string, url.Values) {
 	query, typed, _ := strings.Cut(samples[path], " ")
 	input, _ := url.ParseQuery(typed) // a mistake shows as a form that is refused
 	address := strings.NewReplacer("{$}", "", "{app}", "shop", "{node}", "n1", "{process}", "pqckiqeowoa",
-		"proposals/{id}", "proposals/P1", "{resource}", "database", "{page}", "first-app.md",
+		"proposals/{id}", "proposals/P1", "{resource}", "database", "{page...}", "start/first-app.md",
 		"{file}", "slipway-windows-amd64.exe",
 		"deployments/{id}", "deployments/D12", "builds/{id}", "builds/B15", "releases/{id}", "releases/R13").Replace(path)
 	return strings.TrimSuffix(address+"?"+query, "?"), input

@@ -28,10 +28,10 @@ func views() map[string]view {
 		"teams":        showTeams,
 		"tokens":       showTokens,
 
-		"new":            showNewApp,
-		"new/repository": showRepositories,
-		"new/templates":  showTemplates,
-		"manual/{page}":  showManual,
+		"new":              showNewApp,
+		"new/repository":   showRepositories,
+		"new/templates":    showTemplates,
+		"manual/{page...}": showManual,
 
 		"apps/{app}":                           showApp,
 		"apps/{app}/deployments":               showHistory,

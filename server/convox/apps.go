@@ -71,7 +71,7 @@ func updateApp(c *call) error {
 	if params, given := arg[map[string]string](c, "parameters"); given {
 		names := strings.Join(slices.Sorted(maps.Keys(params)), ", ")
 		if !c.sawApp {
-			return shapes.NotImplemented("apps have no parameters (%s); configure the app in the manifest: see docs/convox.md",
+			return shapes.NotImplemented("apps have no parameters (%s); configure the app in the manifest: see docs/reference/convox.md",
 				clip(names))
 		}
 		if _, err := c.rack.App(c, c.app()); err != nil {

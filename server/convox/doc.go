@@ -1,5 +1,5 @@
 // Package convox serves the rack API of Convox over HTTPS, so that an unmodified convox CLI works with
-// RACK_URL=https://convox:TOKEN@rack. docs/convox.md lists the differences and their reasons.
+// RACK_URL=https://convox:TOKEN@rack. docs/reference/convox.md lists the differences and their reasons.
 //
 // One table of routes (routes.go) defines everything: the mux, the parameters and their limits, the right that a token
 // needs, the routes that answer 501, and /openapi.json. Each row lists the calls of the control API that its handler

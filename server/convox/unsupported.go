@@ -1,7 +1,7 @@
 package convox
 
 // unsupportedRoutes returns the routes of Convox, version 2 and 3, that this rack does not implement yet.
-// docs/convox.md lists them.
+// docs/reference/convox.md lists them.
 func unsupportedRoutes() []route {
 	var out []route
 	for _, group := range []struct {
@@ -33,7 +33,7 @@ func unsupportedRoutes() []route {
 			{"GET", "/apps/{app}/budget/shutdown-state"}, {"POST", "/apps/{app}/budget/reset"},
 			{"POST", "/apps/{app}/budget/simulate-shutdown"}, {"POST", "/apps/{app}/budget/dismiss-recovery"},
 		}},
-		{"upgrade the rack with its packages (docs/upgrade.md); it has no parameters",
+		{"upgrade the rack with its packages (docs/rack/upgrade.md); it has no parameters",
 			[][2]string{{"PUT", "/system"}, {"GET", "/system/releases"}}},
 		{"to revoke a token, use: slipway tokens delete", [][2]string{{"PUT", "/system/jwt/rotate"}}},
 		{"you cannot add events; to read those of the rack, use: slipway events", [][2]string{{"POST", "/events"}}},

@@ -2,7 +2,7 @@
 // report and of the time. The CLI, the console and the metrics all show its list.
 //
 // To add a kind, write a file with a method of search that calls add, and list the method in find.go: in ofRack, or in
-// ofApp if its troubles belong to one app. Then add a row to docs/status.md. These rules hold for all kinds:
+// ofApp if its troubles belong to one app. Then add a row to docs/reference/status.md. These rules hold for all kinds:
 //
 //   - What is meant to be so is no trouble, and neither is a change that is still within its time.
 //   - An object has one trouble at most. Its key stays the same while its state changes.

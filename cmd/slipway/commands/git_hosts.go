@@ -50,7 +50,7 @@ func (s CLI) addGitHostCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
 		Use: "add URL", Short: "Add or replace a git host", Args: shell.Between(1, 1),
 		Long: "Let the rack read repositories at GitHub, GitLab, Gitea or Forgejo. Standard input has the token of an\n" +
-			"account for the rack, or with --app-id the private key of a GitHub App. docs/git.md lists the rights that\n" +
+			"account for the rack, or with --app-id the private key of a GitHub App. docs/guides/git.md lists the rights that\n" +
 			"they need. A host with the same name is replaced, with all its settings.",
 		Example: "  slipway git hosts add https://github.com --app-id 123456 < key.pem\n" +
 			"  slipway git hosts add https://git.example.com --kind gitea --allow 'acme/*' < token",

@@ -46,7 +46,7 @@ func (s CLI) metricsCommand() *cobra.Command {
 		Use: "metrics [SERVICE]", Short: "Show the load of an app or service as graphs", Args: shell.Between(0, 1),
 		Long: "Show requests, errors, latency, CPU, memory, network and disk of an app or service. The nodes keep these\n" +
 			"metrics for a week. With --query, show the result of a query in PromQL. Its metrics are described in\n" +
-			"docs/metrics.md.",
+			"docs/reference/metrics.md.",
 		Example: "  slipway metrics web --since 24h\n  slipway metrics --query up --rack-wide",
 		Run: func(ctx context.Context, args []string) error {
 			if len(args) > 0 && (query != "" || everywhere) {

@@ -87,7 +87,7 @@ func checkWarnings(m *manifest.Manifest, strict bool) error {
 	return all
 }
 
-// validated is the JSON output for a valid manifest; docs/manifest-json.md lists its fields.
+// validated is the JSON output for a valid manifest; docs/reference/manifest-json.md lists its fields.
 type validated struct {
 	File string `json:"file"`
 	// ComposeNotes say what became of a Compose file.

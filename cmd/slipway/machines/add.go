@@ -305,7 +305,7 @@ func (o *Operator) join(ctx context.Context, n newcomer, role string, info api.R
 	})
 	if api.CodeOf(err) == api.CodeInvalid {
 		return api.Errorf(api.CodeConflict, "version %s of the rack cannot add %s over SSH (%w); upgrade it first, or add the "+
-			"machine by hand, see docs/install.md", info.Version, n.host, err)
+			"machine by hand, see docs/reference/install.md", info.Version, n.host, err)
 	}
 	if err != nil {
 		return fmt.Errorf("create a join token for %s: %w", n.host, err)
@@ -343,7 +343,7 @@ func (o *Operator) welcome(ctx context.Context, n newcomer) error {
 	})
 	if err != nil {
 		return o.journal(ctx, n.host, late(err, string(n.host)+" has not joined",
-			"if you have removed it from the rack before, clean it first, see docs/operate.md"))
+			"if you have removed it from the rack before, clean it first, see docs/rack/operate.md"))
 	}
 	return o.change(ctx, api.NodeID(f.node.ID), client.NodeChange{Label: map[string]string{sshLabel: string(n.host)}})
 }

@@ -155,12 +155,12 @@ func address(f *facts, network netip.Prefix, first bool) (netip.Addr, error) {
 func checkFit(f *facts, trust string) error {
 	switch {
 	case f.system != "Linux":
-		return api.Errorf(api.CodeInvalid, "%s runs %s; a rack needs Linux, see docs/install.md", f.host, f.system)
+		return api.Errorf(api.CodeInvalid, "%s runs %s; a rack needs Linux, see docs/rack/install.md", f.host, f.system)
 	case f.member() && !sameRack(f.trust, trust):
 		return api.Errorf(api.CodeConflict, "%s belongs to another rack; leave it out, or take it out of that rack with "+
-			"slipway nodes remove --clean, see docs/operate.md", f.host)
+			"slipway nodes remove --clean, see docs/rack/operate.md", f.host)
 	case !f.systemd:
-		return api.Errorf(api.CodeInvalid, "%s does not run systemd; install it by hand, see docs/install.md", f.host)
+		return api.Errorf(api.CodeInvalid, "%s does not run systemd; install it by hand, see docs/reference/install.md", f.host)
 	case f.skew.Abs() > skewMax:
 		way := "ahead of"
 		if f.skew < 0 {
@@ -176,7 +176,7 @@ func checkFit(f *facts, trust string) error {
 func checkFirst(f *facts, domain string) error {
 	if has := f.server.flag("domain"); f.server.ID != "" && has != domain {
 		return api.Errorf(api.CodeConflict, "%s belongs to another rack, with the domain %s; to continue with that rack, "+
-			"use its domain; to clean the machine, see docs/operate.md", f.host, cmp.Or(has, "localhost"))
+			"use its domain; to clean the machine, see docs/rack/operate.md", f.host, cmp.Or(has, "localhost"))
 	}
 	if f.server.ID == "" {
 		return checkFit(f, "")

@@ -177,7 +177,7 @@ func explain(host Host, hostname, step string, code int, stderr string) error {
 		return fmt.Errorf("%s: step %q failed; fix the cause, and type the command again:\n%s", host, step,
 			strings.TrimRight(stderr, "\n"))
 	case fromAWS.MatchString(stderr):
-		return api.Errorf(api.CodeUnavailable, "%s: AWS opens no session (%s); check your rights, see docs/install-aws.md", host,
+		return api.Errorf(api.CodeUnavailable, "%s: AWS opens no session (%s); check your rights, see docs/rack/install-aws.md", host,
 			fromAWS.FindString(stderr))
 	case has("HOST IDENTIFICATION HAS CHANGED"):
 		return api.Errorf(api.CodeDenied, "%s: its host key has changed, so it may be another machine; only if you have "+

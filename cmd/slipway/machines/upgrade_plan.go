@@ -66,7 +66,7 @@ func (all fleet) checkVersion(version string) error {
 			case !ok || !known:
 			case major < hasMajor || major == hasMajor && minor < hasMinor:
 				return api.Errorf(api.CodeConflict, "%s runs %s, which is newer than the package (%s); to go back, see "+
-					"docs/upgrade.md", m.name(), has, version)
+					"docs/rack/upgrade.md", m.name(), has, version)
 			case major == hasMajor && minor > hasMinor+1:
 				return api.Errorf(api.CodeConflict, "%s runs %s, and the package (%s) skips a version; first upgrade to %d.%d",
 					m.name(), has, version, major, hasMinor+1)

@@ -10,7 +10,7 @@ import (
 )
 
 func example(t testing.TB) []byte {
-	page, err := os.ReadFile("../../../docs/rack-file.md")
+	page, err := os.ReadFile("../../../docs/rack/rack-file.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // noopFlag is a Convox flag that asks for what the rack does anyway. It is accepted, so that existing scripts work, but
-// hidden in the help. docs/convox.md lists these flags.
+// hidden in the help. docs/reference/convox.md lists these flags.
 type noopFlag struct {
 	Command, Flag, short string
 	// values are the accepted values. The error for any other value is Why.
@@ -75,9 +75,9 @@ func AddNoopFlags(root *cobra.Command) {
 // UnsupportedCommands returns the Convox commands that do not exist here, and what to do instead.
 func UnsupportedCommands() map[string]string {
 	const (
-		packages = "install and upgrade a rack with its packages; see docs/install.md"
+		packages = "install and upgrade a rack with its packages; see docs/rack/install.md"
 		params   = "there are no parameters; configure apps in the manifest"
-		scaling  = "add and remove machines yourself, or let a pool do it; see docs/pools.md"
+		scaling  = "add and remove machines yourself, or let a pool do it; see docs/reference/pools.md"
 	)
 	return map[string]string{
 		"certs generate":      "the rack requests a certificate for each domain in a manifest; see: slipway certs",
@@ -94,7 +94,7 @@ func UnsupportedCommands() map[string]string {
 		"apps params":         params,
 		"rack params":         params,
 		"builds import-image": "to run an existing image, name it in the manifest: image: NAME",
-		"env mask":            "only those who may deploy see the environment; see docs/access.md",
+		"env mask":            "only those who may deploy see the environment; see docs/rack/access.md",
 		"services update":     "use slipway scale SERVICE=COUNT; the rest is in the manifest",
 		"services triggers":   "configure autoscaling in the manifest",
 		"instances ssh":       "Slipway has no SSH; log in as you usually do",

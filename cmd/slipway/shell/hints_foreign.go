@@ -36,7 +36,7 @@ var foreign = []struct{ commands, hint string }{
 	{"app details, app containers, details, machine, machines, dyno, checks", "use: slipway ps"},
 	{"ps:scale, dyno:scale, scale count, scale show", "use: slipway scale SERVICE=COUNT"},
 	{"ps:type, ps:resize, dyno:type, dyno:resize, scale vm, scale memory", "use: slipway scale SERVICE --memory 1024"},
-	{"ps:autoscale, autoscale", "set limits and a target in the manifest (scale); see docs/scheduling.md"},
+	{"ps:autoscale, autoscale", "set limits and a target in the manifest (scale); see docs/reference/scheduling.md"},
 	{"ps:restart, dyno:restart, apps restart, machine restart, machines restart", "use: slipway restart"},
 	{"app stop, stop", "use: slipway apps stop"},
 	{"app start", "use: slipway scale --reset SERVICE"},
@@ -69,7 +69,7 @@ var foreign = []struct{ commands, hint string }{
 	{"pg:backups:restore", "see: slipway resources restore --help"},
 	{"pg:push, postgres import", "use: slipway resources import RESOURCE"},
 	{"pg:upgrade", "see: slipway resources upgrade --help"},
-	{"volumes create, volumes extend", "volumes are in the manifest (volumes); see docs/volumes.md"},
+	{"volumes create, volumes extend", "volumes are in the manifest (volumes); see docs/guides/volumes.md"},
 	{"volumes snapshots", "use: slipway volumes backups"},
 
 	{"certs:auto, certs add, certs create",

@@ -113,7 +113,7 @@ func networkFaults() []fault {
 		{"own rules", roleAgent, forwardDrops(chainFact{family: "inet", table: "site", name: "fw"}), "firewall", "inet site fw", statusFailed, "drops", "nft 'chain inet site fw { policy accept; }'"},
 		{"input", roleServer, func(f *facts) {
 			f.chains = append(f.chains, chainFact{family: "inet", table: "filter", name: "input", hook: "input", policy: "drop"})
-		}, "firewall", "inet filter input", statusWarning, "docs/install.md", ""},
+		}, "firewall", "inet filter input", statusWarning, "docs/rack/install.md", ""},
 		{"firewalld", roleAgent, func(f *facts) {
 			f.chains = append(f.chains, chainFact{family: "inet", table: "firewalld", name: "filter_FORWARD", hook: "forward", policy: "accept"})
 		}, "firewall", "inet firewalld filter_FORWARD", statusFailed, "drops", "--zone=trusted --add-interface=slw+"},

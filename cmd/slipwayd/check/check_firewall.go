@@ -11,8 +11,8 @@ const (
 	allowUFW       = "ufw allow in on slw+ && ufw route allow in on slw+ && ufw route allow out on slw+"
 	allowFirewalld = "firewall-cmd --permanent --zone=trusted --add-interface=slw+ && " +
 		"firewall-cmd --permanent --zone=trusted --add-source=%s && firewall-cmd --reload"
-	openPorts = "it drops traffic without a rule: open the ports below between the machines of the rack, " +
-		"see the table of ports in docs/install.md"
+	openPorts = "it drops traffic without a rule: open the ports of the rack between its machines, " +
+		"see the table of ports in docs/rack/install.md"
 )
 
 // firewall looks for chains that drop packets by default.
