@@ -28,13 +28,13 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "let TestTutorial write docs/console.png anew")
 
-// TestTutorial follows docs/tutorial.md: it types the commands of its console blocks into a shell, compares what they
+// TestTutorial follows docs/start/tutorial.md: it types the commands of its console blocks into a shell, compares what they
 // print with the page, and makes the edits of its diff blocks. newReader has what is substituted.
 func TestTutorial(t *testing.T) {
 	need.Long(t)
 	need.Room(t)
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/tutorial.md")
+	page, err := os.ReadFile("../../docs/start/tutorial.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,6 +46,27 @@ func TestTutorial(t *testing.T) {
 	r.follow(steps)
 	r.shopGoesOn()
 	r.follow(cleanUp)
+}
+
+// TestQuickStart types docs/start/quickstart.md in the same way, on a rack like that of make up.
+func TestQuickStart(t *testing.T) {
+	need.Rack(t)
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/start/quickstart.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := &rack{Test: rig.Start(t, rig.Config{Place: rig.InOneProcess})}
+	r.BaseImages("busybox")
+	home := t.TempDir()
+	writeFile(t, home+"/.curlrc", fmt.Sprintf("silent\nshow-error\nnoproxy = *\nconnect-to = \"::127.0.0.1:%d\"\n", r.HTTPS))
+	(&reader{rack: r, dir: "../..", env: r.shellEnv(home)}).follow(string(page))
+}
+
+// shellEnv returns the variables of a reader's shell, in which slipway is logged in.
+func (r *rack) shellEnv(home string) []string {
+	return append(r.CLI(r.T.Context()).Env, "TERM=xterm", "SHELL=/bin/sh", "HTTPS_PROXY="+proxyTo(r.T, r.HTTPS),
+		"NO_PROXY="+api.RackHost, "HOME="+home, "CURL_HOME="+home, "PATH="+r.Tools+":"+os.Getenv("PATH"))
 }
 
 // reader follows a page on a rack.
@@ -88,8 +109,7 @@ func newReader(t *testing.T) *reader {
 		"silent\nshow-error\nnoproxy = *\nconnect-to = \"::127.0.0.1:%d\"\ncacert = %s/root.pem\n", r.HTTPS, home))
 	return &reader{
 		rack: r, dir: "../..", options: " --directory " + ca.Directory + " --roots ~/directory.pem",
-		env: append(r.CLI(t.Context()).Env, "TERM=xterm", "SHELL=/bin/sh", "HTTPS_PROXY="+proxyTo(t, r.HTTPS), "NO_PROXY="+api.RackHost,
-			"HOME="+home, "CURL_HOME="+home, "PATH="+r.Tools+":"+os.Getenv("PATH")),
+		env: r.shellEnv(home),
 	}
 }
 
@@ -218,9 +238,9 @@ func proxyTo(t *testing.T, port int) string {
 	return proxy.URL
 }
 
-// varying is what differs from run to run: IDs, times, durations and sizes.
+// varying is what differs from run to run: IDs, times, durations, sizes, and the port of the router.
 var varying = regexp.MustCompile(`\b[BDKR][A-Z]{10}\b|\bp[a-z]{10}\b|\d{4}[-/]\d\d[-/]\d\d([T ]\d\d:\d\d:\d\dZ?)?|` +
-	`\b\d\d:\d\d:\d\d\b|\b[\d.]+ ?(m?s|[kKM]?i?B)\b|\b\d+ (second|minute)s? ago|\bnow\b`)
+	`\b\d\d:\d\d:\d\d\b|\b[\d.]+ ?(m?s|[kKM]?i?B)\b|\b\d+ (second|minute)s? ago|\bnow\b|localhost:\d+`)
 
 // shows reports whether a page shows an output. A line "..." stands for any lines, and "..." in a line for any text.
 // The width of columns does not count.
