@@ -154,7 +154,12 @@ func (e *Engine) follow(
 ) (int, error) {
 	detached, held := context.WithoutCancel(ctx), false
 	remove := func() {
-		if _, err := proc.Delete(detached, client.WithProcessKill); ignoreNotFound(err) != nil {
+		_, err := proc.Delete(detached, client.WithProcessKill)
+		if err != nil { // then it has not removed the pipes, as when the container has gone first
+			proc.IO().Cancel()
+			_ = proc.IO().Close() // a failed start has closed them already
+		}
+		if ignoreNotFound(err) != nil {
 			e.cfg.Log.Warn("exec not removed", "process", id, "err", err)
 		}
 	}

@@ -3,6 +3,7 @@ package containerd
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -175,4 +176,34 @@ func TestRemoveFreesAFullDisk(t *testing.T) {
 	if err := m.engine.Remove(t.Context(), "pfull"); err != nil {
 		t.Errorf("with room again: %v", err)
 	}
+}
+
+// TestAnExecThatOutlastsItsContainerLeavesNoPipes: its reader is still busy when the container has gone. The harness
+// looks for the pipes.
+func TestAnExecThatOutlastsItsContainerLeavesNoPipes(t *testing.T) {
+	need.Rack(t)
+	m := newMachine(t)
+	ref := m.push(t, runtimetest.Image{})
+	if _, err := m.engine.Pull(t.Context(), ref, nil); err != nil {
+		t.Fatal(err)
+	}
+	const id = "pgoes"
+	if err := m.engine.Create(t.Context(), runtime.Spec{ID: id, Image: ref, Command: []string{"sleep", "1000"}}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := m.engine.Start(t.Context(), id); err != nil {
+		t.Fatal(err)
+	}
+	output, w := io.Pipe()
+	go func() {
+		_, err := m.engine.Exec(t.Context(), id, runtime.ExecSpec{Args: []string{"echo", "hi"}, Streams: runtime.Streams{Stdout: w}})
+		w.CloseWithError(err)
+	}()
+	if _, err := output.Read(make([]byte, 1)); err != nil {
+		t.Fatal(err)
+	}
+	if err := m.engine.Remove(t.Context(), id); err != nil {
+		t.Error(err)
+	}
+	_, _ = io.Copy(io.Discard, output) // until Exec has returned, in whatever way
 }
