@@ -8,7 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"slipway/e2e/await"
 	"slipway/e2e/browser"
 	"slipway/e2e/need"
 )
@@ -36,8 +38,10 @@ func TestSite(t *testing.T) {
 		}
 	}
 	b.Go(site.URL + "/start/quickstart.html")
-	b.Eval("document.querySelector('#local-search button').click()")
-	b.Await("to navigate")
+	await.For(t, "the search, whose scripts may still load", time.Minute, func() (string, bool) {
+		b.Eval("document.querySelector('#local-search button').click()")
+		return b.Text(), b.Eval("document.querySelector('#localsearch-input') != null") == "true"
+	})
 	b.Type("localsearch-input", "PgBouncer")
 	b.Await("A connection pooler")
 }
