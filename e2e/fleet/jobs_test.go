@@ -28,7 +28,9 @@ func TestBenchJobs(t *testing.T) {
 	n := 0
 	deploy := func() time.Duration {
 		n++
-		return r.deployed("web", fmt.Sprintf(web, n))
+		took := r.deployed("web", fmt.Sprintf(web, n))
+		t.Log("a deployment took", took)
+		return took
 	}
 	for _, app := range []api.AppName{"web", "batch"} {
 		if _, err := r.CreateApp(r.ctx, app); err != nil {
