@@ -137,6 +137,7 @@ type Agent struct {
 	sets         chan api.AssignmentSet
 	dnsBlocked   chan bool            // newest result of the test; capacity 1
 	built        chan newImage        // some new images that processes may need soon
+	announced    chan *pb.Upcoming    // those of them that the leader does not know yet
 	unused       map[string]time.Time // when each image was first seen unused; only reconcile uses it
 	// certified holds the certificates that the router has. Only publish uses it.
 	certified map[api.AppName]certified
@@ -199,6 +200,7 @@ func New(cfg Config) (*Agent, error) {
 		reports: newReports(), tables: make(chan []byte, 1), names: make(chan map[string][]netip.AddrPort, 1),
 		peers: make(chan []*pb.Peer, 1), moved: make(chan struct{}, 1), routerStale: make(chan struct{}, 1),
 		sets: make(chan api.AssignmentSet, 1), built: make(chan newImage, 8), certified: map[api.AppName]certified{},
+		announced:   make(chan *pb.Upcoming, 8),
 		supervisors: map[api.ProcessID]*supervisor{}, assigned: map[api.ProcessID]api.Assignment{},
 		states: map[api.ProcessID]api.ProcessStatus{}, metrics: newMetrics(),
 		crowded: make(chan struct{}, 1), prune: make(chan struct{}, 1), dnsBlocked: make(chan bool, 1),

@@ -36,7 +36,7 @@ func (w *imageBuilder) Build(ctx context.Context, a *api.Assignment) (map[api.Se
 	}
 	defer log.Close(true)
 	var pushed func([]api.ServiceName, api.Image)
-	if w.pushed != nil && a.Build.Options.Promote {
+	if w.pushed != nil {
 		pushed = func(services []api.ServiceName, image api.Image) { w.pushed(newImage{a.App, services, image}) }
 	}
 	return build.Outlast(ctx, build.Job{

@@ -24,6 +24,17 @@ func (a *Agent) expect(n newImage) {
 	}
 }
 
+// tellPushed is expect for a build on this node. It also tells the leader, which tells the other nodes.
+func (a *Agent) tellPushed(n newImage) {
+	a.expect(n)
+	for _, service := range n.services {
+		select {
+		case a.announced <- &pb.Upcoming{App: string(n.app), Service: string(service), Image: pb.Marshal(n.image)}:
+		default:
+		}
+	}
+}
+
 // expectUpcoming is expect for a message of the leader.
 func (a *Agent) expectUpcoming(m *pb.Upcoming) {
 	if image, err := pb.Unmarshal[api.Image](m.GetImage()); err == nil {

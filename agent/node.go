@@ -200,7 +200,7 @@ func OpenNode(ctx context.Context, o Options) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	w.recordProbe, builds.pushed = n.agent.metrics.recordProbe, n.agent.expect
+	w.recordProbe, builds.pushed = n.agent.metrics.recordProbe, n.agent.tellPushed
 	return n, n.startFirewall(ctx)
 }
 

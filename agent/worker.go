@@ -153,6 +153,10 @@ func (w *worker) send(ctx context.Context, stream pb.Agents_AttachClient, every 
 			if err := stream.Send(&pb.AgentMessage{Kind: &pb.AgentMessage_Heartbeat{Heartbeat: pb.Marshal(beat)}}); err != nil {
 				return err
 			}
+		case m := <-w.agent.announced:
+			if err := stream.Send(&pb.AgentMessage{Kind: &pb.AgentMessage_Upcoming{Upcoming: m}}); err != nil {
+				return err
+			}
 		case <-tick.C: // nothing new, but the node is alive
 			if err := stream.Send(&pb.AgentMessage{Kind: &pb.AgentMessage_Heartbeat{}}); err != nil {
 				return err

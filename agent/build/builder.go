@@ -55,8 +55,8 @@ type Job struct {
 	Fetch func(ctx context.Context, digest string) (io.ReadCloser, error)
 	// Log receives a line of progress; stream is "stdout" or "stderr". Calls do not overlap.
 	Log func(stream, text string)
-	// Pushed is called when the registry has the new image of some services, while the build goes on. It may be nil, and
-	// must return at once.
+	// Pushed is called when the registry has the new image of some services, or its base, while the build goes on. It may
+	// be nil, and must return at once.
 	Pushed func(services []api.ServiceName, image api.Image)
 
 	hide *mask // values to hide in the log and errors; set by Build

@@ -31,6 +31,7 @@ type plan struct {
 	context    buildContext
 	dockerfile string // below context
 	target     string
+	from       string // see baseOf
 	args       map[string]string
 	bases      map[string]api.ServiceName // see basesOf
 }
@@ -69,15 +70,17 @@ func planBuild(source *tree, service *api.ServiceSpec, job *Job) (*plan, error) 
 		}
 	}
 	p := &plan{context: buildContext{source, dir}, dockerfile: spec.Dockerfile, target: spec.Target}
-	declared, stages, err := source.readDockerfile(file)
+	text, err := source.readDockerfile(file)
 	if err != nil {
 		return nil, api.Errorf(api.CodeInvalid, "service %s: %s: %w", service.Name, filepath.Join(spec.Path, spec.Dockerfile),
 			err)
 	}
+	declared, stages := declarations(text)
 	p.args = chooseArgs(declared, spec.Args, job.Build.Args, job.Build.Options.Args)
 	if job.Build.Options.Development && stages[developmentStage] {
 		p.target = developmentStage
 	}
+	p.from = baseOf(text, p.target, p.args)
 	p.bases, err = basesOf(service)
 	return p, err
 }
@@ -98,23 +101,18 @@ func (t *tree) asUTF8(file *node) error {
 	return t.rewrite(file, text)
 }
 
-// readDockerfile returns the names of the arguments and of the stages that a Dockerfile declares.
-func (t *tree) readDockerfile(file *node) (args, stages map[string]bool, err error) {
+func (t *tree) readDockerfile(file *node) ([]byte, error) {
 	if !file.mode.IsRegular() {
-		return nil, nil, errors.New("is not a file")
+		return nil, errors.New("is not a file")
 	}
 	if file.size > dockerfileMax {
-		return nil, nil, errors.New("is larger than 2 MiB")
+		return nil, errors.New("is larger than 2 MiB")
 	}
-	text, err := io.ReadAll(t.open(file))
-	if err != nil {
-		return nil, nil, err
-	}
-	args, stages = declarations(text)
-	return args, stages, nil
+	return io.ReadAll(t.open(file))
 }
 
-// declarations is readDockerfile for a text. One that it cannot parse is left to the engine, whose error explains more.
+// declarations returns the names of the arguments and of the stages that a Dockerfile declares. One that it cannot parse
+// is left to the engine, whose error explains more.
 func declarations(text []byte) (args, stages map[string]bool) {
 	args, stages = map[string]bool{}, map[string]bool{}
 	parsed, err := parser.Parse(bytes.NewReader(text))

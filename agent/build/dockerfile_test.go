@@ -79,6 +79,7 @@ func FuzzDockerfile(f *testing.F) {
 	f.Add([]byte("\xef\xbb\xbf# syntax=x\nFROM --platform=$BUILDPLATFORM a as b\nCOPY <<A <<\"B\" /\nA\nB\nONBUILD ARG x\n"))
 	f.Add([]byte(strings.Repeat("RUN \\\n", 1000) + "ARG"))
 	f.Fuzz(func(t *testing.T, data []byte) {
+		baseOf(data, "", nil)
 		args, stages := declarations(data)
 		if _, err := parser.Parse(bytes.NewReader(data)); err != nil && len(args)+len(stages) > 0 {
 			t.Errorf("%d arguments and %d stages of what cannot be parsed", len(args), len(stages))

@@ -29,6 +29,8 @@ type progress struct {
 	mask  *mask // for the output of steps; log has its own
 	steps map[digest.Digest]*step
 	next  int
+	// downloads is called while the engine downloads a large layer. It may be nil.
+	downloads func()
 }
 
 // step is one vertex of the engine's graph.
@@ -50,6 +52,9 @@ func newProgress(log func(stream, text string), m *mask) *progress {
 // follow reads status until ch is closed.
 func (p *progress) follow(ch chan *client.SolveStatus) {
 	for status := range ch {
+		if p.downloads != nil && downloadsLarge(status) {
+			p.downloads()
+		}
 		for _, v := range status.Vertexes {
 			p.vertex(v)
 		}

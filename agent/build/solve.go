@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/moby/buildkit/client"
 	"github.com/moby/buildkit/session"
@@ -20,6 +21,9 @@ import (
 
 // zstdLevel is a good compromise: the size of gzip in a tenth of the time (measured with a 134 MB image).
 const zstdLevel = "3"
+
+// digestKey is where the engine's response has the digest of the image.
+const digestKey = "containerimage.digest"
 
 // solve builds one image and pushes it. built has the images of its bases.
 func (b *Builder) solve(
@@ -45,15 +49,9 @@ func (b *Builder) solve(
 	defer release()
 
 	job.Log("stdout", "building "+joinNames(p.services))
-	status := make(chan *client.SolveStatus)
 	shown := newProgress(job.Log, job.hide)
-	followed := make(chan struct{})
-	go func() {
-		defer close(followed)
-		shown.follow(status)
-	}()
-	response, err := lease.client.Solve(ctx, nil, options, status)
-	<-followed // Solve closes status
+	response, err := solveWithBase(ctx, lease.client, options, shown,
+		func(ctx context.Context) { pushBase(ctx, lease.client, job, p) })
 	if lease.broken = err != nil && lease.lost(ctx); lease.broken {
 		return api.Image{}, api.Errorf(api.CodeUnavailable, "%s: the build engine ended; run the build again: %w", what, err)
 	}
@@ -64,7 +62,7 @@ func (b *Builder) solve(
 	if err != nil {
 		return api.Image{}, explainGit(failure(ctx, what, err, shown), job)
 	}
-	digest := response.ExporterResponse["containerimage.digest"]
+	digest := response.ExporterResponse[digestKey]
 	if digest == "" {
 		return api.Image{}, api.Errorf(api.CodeInternal, "%s: the engine returned no digest", what)
 	}
@@ -77,6 +75,20 @@ func (b *Builder) solve(
 	}
 	job.Log("stdout", fmt.Sprintf("pushed %s (%s)", image.Ref(), image.Size))
 	return image, nil
+}
+
+// solveWithBase runs a build and shows its progress. If it downloads a large layer, push runs beside it until it ends.
+func solveWithBase(
+	ctx context.Context, engine *client.Client, options client.SolveOpt, shown *progress, push func(context.Context),
+) (*client.SolveResponse, error) {
+	var beside sync.WaitGroup
+	defer beside.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	shown.downloads = sync.OnceFunc(func() { beside.Go(func() { push(ctx) }) })
+	status := make(chan *client.SolveStatus) // Solve closes it
+	beside.Go(func() { shown.follow(status) })
+	return engine.Solve(ctx, nil, options, status)
 }
 
 func solveOptions(job *Job, p *plan, contextKey string) (client.SolveOpt, error) {

@@ -319,6 +319,7 @@ type AgentMessage struct {
 	//	*AgentMessage_Node
 	//	*AgentMessage_Heartbeat
 	//	*AgentMessage_Statuses
+	//	*AgentMessage_Upcoming
 	Kind          isAgentMessage_Kind `protobuf_oneof:"kind"`
 	Changes       bool                `protobuf:"varint,4,opt,name=changes,proto3" json:"changes,omitempty"`                               // with node: this agent knows of messages that carry changes only
 	Peers         uint64              `protobuf:"fixed64,5,opt,name=peers,proto3" json:"peers,omitempty"`                                  // with node: Peers.digest of what it knows, 0 for nothing
@@ -393,6 +394,15 @@ func (x *AgentMessage) GetStatuses() *Statuses {
 	return nil
 }
 
+func (x *AgentMessage) GetUpcoming() *Upcoming {
+	if x != nil {
+		if x, ok := x.Kind.(*AgentMessage_Upcoming); ok {
+			return x.Upcoming
+		}
+	}
+	return nil
+}
+
 func (x *AgentMessage) GetChanges() bool {
 	if x != nil {
 		return x.Changes
@@ -444,11 +454,17 @@ type AgentMessage_Statuses struct {
 	Statuses *Statuses `protobuf:"bytes,3,opt,name=statuses,proto3,oneof"`
 }
 
+type AgentMessage_Upcoming struct {
+	Upcoming *Upcoming `protobuf:"bytes,13,opt,name=upcoming,proto3,oneof"` // a build on this node has pushed it, and goes on
+}
+
 func (*AgentMessage_Node) isAgentMessage_Kind() {}
 
 func (*AgentMessage_Heartbeat) isAgentMessage_Kind() {}
 
 func (*AgentMessage_Statuses) isAgentMessage_Kind() {}
+
+func (*AgentMessage_Upcoming) isAgentMessage_Kind() {}
 
 // Statuses are reports of processes; each replaces what was reported before.
 type Statuses struct {
@@ -713,7 +729,8 @@ func (*ServerMessage_Isolation) isServerMessage_Kind() {}
 
 func (*ServerMessage_Upcoming) isServerMessage_Kind() {}
 
-// Upcoming is an image that will probably replace that of a service on the node. It may get lost, or come twice.
+// Upcoming is an image that will probably replace that of a service, or the base of such an image. It may get lost,
+// or come twice.
 type Upcoming struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
@@ -1659,11 +1676,12 @@ const file_agent_proto_rawDesc = "" +
 	"\fheartbeat_ms\x18\x04 \x01(\x03R\vheartbeatMs\x12\x16\n" +
 	"\x06subnet\x18\x05 \x01(\tR\x06subnet\x12\x18\n" +
 	"\anetwork\x18\x06 \x01(\tR\anetwork\x12\x1a\n" +
-	"\bprotocol\x18\a \x01(\rR\bprotocol\"\x89\x02\n" +
+	"\bprotocol\x18\a \x01(\rR\bprotocol\"\xbd\x02\n" +
 	"\fAgentMessage\x12\x14\n" +
 	"\x04node\x18\x01 \x01(\tH\x00R\x04node\x12\x1e\n" +
 	"\theartbeat\x18\x02 \x01(\fH\x00R\theartbeat\x122\n" +
-	"\bstatuses\x18\x03 \x01(\v2\x14.slipway.v1.StatusesH\x00R\bstatuses\x12\x18\n" +
+	"\bstatuses\x18\x03 \x01(\v2\x14.slipway.v1.StatusesH\x00R\bstatuses\x122\n" +
+	"\bupcoming\x18\r \x01(\v2\x14.slipway.v1.UpcomingH\x00R\bupcoming\x12\x18\n" +
 	"\achanges\x18\x04 \x01(\bR\achanges\x12\x14\n" +
 	"\x05peers\x18\x05 \x01(\x06R\x05peers\x12\x14\n" +
 	"\x05names\x18\x06 \x01(\x06R\x05names\x12#\n" +
@@ -1802,39 +1820,40 @@ var file_agent_proto_goTypes = []any{
 var file_agent_proto_depIdxs = []int32{
 	0,  // 0: slipway.v1.ShutDownRequest.step:type_name -> slipway.v1.ShutDownRequest.Step
 	6,  // 1: slipway.v1.AgentMessage.statuses:type_name -> slipway.v1.Statuses
-	25, // 2: slipway.v1.Statuses.process:type_name -> slipway.v1.Statuses.ProcessEntry
-	9,  // 3: slipway.v1.ServerMessage.assignments:type_name -> slipway.v1.AssignmentSet
-	10, // 4: slipway.v1.ServerMessage.routes:type_name -> slipway.v1.Routes
-	26, // 5: slipway.v1.ServerMessage.open:type_name -> slipway.v1.Open
-	11, // 6: slipway.v1.ServerMessage.names:type_name -> slipway.v1.Names
-	13, // 7: slipway.v1.ServerMessage.peers:type_name -> slipway.v1.Peers
-	17, // 8: slipway.v1.ServerMessage.servers:type_name -> slipway.v1.Servers
-	18, // 9: slipway.v1.ServerMessage.drains:type_name -> slipway.v1.Drains
-	16, // 10: slipway.v1.ServerMessage.isolation:type_name -> slipway.v1.Isolation
-	8,  // 11: slipway.v1.ServerMessage.upcoming:type_name -> slipway.v1.Upcoming
-	12, // 12: slipway.v1.Names.name:type_name -> slipway.v1.Name
-	15, // 13: slipway.v1.PeerList.peer:type_name -> slipway.v1.Peer
-	11, // 14: slipway.v1.Isolation.addresses:type_name -> slipway.v1.Names
-	19, // 15: slipway.v1.Servers.server:type_name -> slipway.v1.ServerAddress
-	3,  // 16: slipway.v1.Agents.Register:input_type -> slipway.v1.RegisterRequest
-	5,  // 17: slipway.v1.Agents.Attach:input_type -> slipway.v1.AgentMessage
-	27, // 18: slipway.v1.Agents.Tunnel:input_type -> slipway.v1.Frame
-	20, // 19: slipway.v1.Agents.FetchSource:input_type -> slipway.v1.FetchSourceRequest
-	22, // 20: slipway.v1.Agents.IssueCertificate:input_type -> slipway.v1.IssueCertificateRequest
-	23, // 21: slipway.v1.Agents.GetCertificate:input_type -> slipway.v1.GetCertificateRequest
-	1,  // 22: slipway.v1.Agents.ShutDown:input_type -> slipway.v1.ShutDownRequest
-	4,  // 23: slipway.v1.Agents.Register:output_type -> slipway.v1.RegisterReply
-	7,  // 24: slipway.v1.Agents.Attach:output_type -> slipway.v1.ServerMessage
-	27, // 25: slipway.v1.Agents.Tunnel:output_type -> slipway.v1.Frame
-	21, // 26: slipway.v1.Agents.FetchSource:output_type -> slipway.v1.Chunk
-	24, // 27: slipway.v1.Agents.IssueCertificate:output_type -> slipway.v1.IssueCertificateReply
-	24, // 28: slipway.v1.Agents.GetCertificate:output_type -> slipway.v1.IssueCertificateReply
-	2,  // 29: slipway.v1.Agents.ShutDown:output_type -> slipway.v1.ShutDownReply
-	23, // [23:30] is the sub-list for method output_type
-	16, // [16:23] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	8,  // 2: slipway.v1.AgentMessage.upcoming:type_name -> slipway.v1.Upcoming
+	25, // 3: slipway.v1.Statuses.process:type_name -> slipway.v1.Statuses.ProcessEntry
+	9,  // 4: slipway.v1.ServerMessage.assignments:type_name -> slipway.v1.AssignmentSet
+	10, // 5: slipway.v1.ServerMessage.routes:type_name -> slipway.v1.Routes
+	26, // 6: slipway.v1.ServerMessage.open:type_name -> slipway.v1.Open
+	11, // 7: slipway.v1.ServerMessage.names:type_name -> slipway.v1.Names
+	13, // 8: slipway.v1.ServerMessage.peers:type_name -> slipway.v1.Peers
+	17, // 9: slipway.v1.ServerMessage.servers:type_name -> slipway.v1.Servers
+	18, // 10: slipway.v1.ServerMessage.drains:type_name -> slipway.v1.Drains
+	16, // 11: slipway.v1.ServerMessage.isolation:type_name -> slipway.v1.Isolation
+	8,  // 12: slipway.v1.ServerMessage.upcoming:type_name -> slipway.v1.Upcoming
+	12, // 13: slipway.v1.Names.name:type_name -> slipway.v1.Name
+	15, // 14: slipway.v1.PeerList.peer:type_name -> slipway.v1.Peer
+	11, // 15: slipway.v1.Isolation.addresses:type_name -> slipway.v1.Names
+	19, // 16: slipway.v1.Servers.server:type_name -> slipway.v1.ServerAddress
+	3,  // 17: slipway.v1.Agents.Register:input_type -> slipway.v1.RegisterRequest
+	5,  // 18: slipway.v1.Agents.Attach:input_type -> slipway.v1.AgentMessage
+	27, // 19: slipway.v1.Agents.Tunnel:input_type -> slipway.v1.Frame
+	20, // 20: slipway.v1.Agents.FetchSource:input_type -> slipway.v1.FetchSourceRequest
+	22, // 21: slipway.v1.Agents.IssueCertificate:input_type -> slipway.v1.IssueCertificateRequest
+	23, // 22: slipway.v1.Agents.GetCertificate:input_type -> slipway.v1.GetCertificateRequest
+	1,  // 23: slipway.v1.Agents.ShutDown:input_type -> slipway.v1.ShutDownRequest
+	4,  // 24: slipway.v1.Agents.Register:output_type -> slipway.v1.RegisterReply
+	7,  // 25: slipway.v1.Agents.Attach:output_type -> slipway.v1.ServerMessage
+	27, // 26: slipway.v1.Agents.Tunnel:output_type -> slipway.v1.Frame
+	21, // 27: slipway.v1.Agents.FetchSource:output_type -> slipway.v1.Chunk
+	24, // 28: slipway.v1.Agents.IssueCertificate:output_type -> slipway.v1.IssueCertificateReply
+	24, // 29: slipway.v1.Agents.GetCertificate:output_type -> slipway.v1.IssueCertificateReply
+	2,  // 30: slipway.v1.Agents.ShutDown:output_type -> slipway.v1.ShutDownReply
+	24, // [24:31] is the sub-list for method output_type
+	17, // [17:24] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_agent_proto_init() }
@@ -1847,6 +1866,7 @@ func file_agent_proto_init() {
 		(*AgentMessage_Node)(nil),
 		(*AgentMessage_Heartbeat)(nil),
 		(*AgentMessage_Statuses)(nil),
+		(*AgentMessage_Upcoming)(nil),
 	}
 	file_agent_proto_msgTypes[6].OneofWrappers = []any{
 		(*ServerMessage_Assignments)(nil),

@@ -1,13 +1,21 @@
 package buildtest
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
 	"sync"
 	"testing"
+	"time"
+
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
+	"github.com/google/go-containerregistry/pkg/v1/random"
+	"github.com/google/go-containerregistry/pkg/v1/types"
 
 	"slipway/api"
+	"slipway/cmd/slipwayd/images"
 	"slipway/e2e/need"
 )
 
@@ -171,5 +179,48 @@ RUN ! nc 127.0.0.1 %s </dev/null
 	j, out = job(source{"Dockerfile": fmt.Sprintf("FROM busybox\nADD http://127.0.0.1:%s/x /x\nRUN cat /x\n", port)})
 	if _, err := b.Build(t.Context(), j); err == nil || strings.Contains(out.String(), "host-secret") {
 		t.Fatalf("ADD read the machine's loopback: %v\n%s", err, out)
+	}
+}
+
+// TestALargeBaseIsPushedWhileStepsRun ends the step of a build only by cancelling it, after its base has been pushed.
+func TestALargeBaseIsPushedWhileStepsRun(t *testing.T) {
+	need.Rack(t)
+	t.Parallel()
+	r := newRack(t)
+	b := newBuilder(t, r)
+	base, err := images.Busybox()
+	if err != nil {
+		t.Fatal(err)
+	}
+	large, err := random.Layer(12e6, types.OCILayer)
+	if err == nil {
+		base, err = mutate.AppendLayers(base, large)
+	}
+	if err == nil {
+		_, err = images.Push(t.Context(), r.target, "library/large:latest", base)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	j, out := job(source{"Dockerfile": "FROM large\nRUN sleep 600\n"})
+	var pushed api.Image
+	j.Pushed = func(_ []api.ServiceName, image api.Image) {
+		pushed = image
+		cancel()
+	}
+	if _, err := b.Build(ctx, j); !errors.Is(ctx.Err(), context.Canceled) {
+		t.Fatalf("nothing was pushed: %v\n%s", err, out)
+	}
+	if got, err := r.ResolveTag(t.Context(), "hello", "web.BTESTTESTTE.base"); err != nil || got != pushed.Digest {
+		t.Errorf("the registry has %s, want %s: %v", got, pushed.Digest, err)
+	}
+
+	j, out = job(source{"Dockerfile": "FROM large\nRUN sleep 1\n"})
+	var told []api.Image
+	j.Pushed = func(_ []api.ServiceName, image api.Image) { told = append(told, image) }
+	if built, err := b.Build(t.Context(), j); err != nil || len(told) != 1 || told[0].Digest != built["web"].Digest {
+		t.Errorf("with its base in the cache, a build pushes %v: %v\n%s", told, err, out)
 	}
 }

@@ -37,7 +37,7 @@ const imageLayers, imageNodes = 5, 3
 
 // TestBenchImage measures a large image from its promotion until a copy on each of three nodes has answered. The floor
 // copies its layers three times with cp and unpacks them with tar, without a network, checksums or containers. Then
-// that image replaces a small one, at once and after a wait.
+// that image replaces a small one, at once, after a wait, and as the base of a Dockerfile.
 func TestBenchImage(t *testing.T) {
 	report := bench.To(t, "SLIPWAY_BENCH_IMAGE")
 	large := newLargeImage(t)
@@ -57,18 +57,22 @@ func TestBenchImage(t *testing.T) {
 	report.Add("image_over_unpacking", pull, "s", "cp and tar, three times at once", bench.Median(floors),
 		fmt.Sprintf("%d MB in %d files, %d MB with zstd, until three nodes answer; in turns %.1f and %.1f",
 			*imageMB, large.files, large.packed/1e6, ours, floors))
-	replace := func(name string, wait float64, note string) {
+	replace := func(name string, wait float64, build func(largeApp, string), note string) {
 		t.Run(name, func(t *testing.T) {
 			app := large.newApp(t)
 			app.build("busybox")
 			app.Must("releases", "promote", "-a", "large")
-			app.build("large")
+			began := time.Now()
+			build(app, "large")
+			note += fmt.Sprintf("; the build took %.1f s", time.Since(began).Seconds())
 			time.Sleep(time.Duration(wait * float64(time.Second))) // for an approval, or the tests of a pipeline
 			report.Add(name, app.promote("large", 1), "s", "the whole pull", pull, note)
 		})
 	}
-	replace("image_after_build", 0, "from the end of the build to the first answer of the new image")
-	replace("image_after_wait", pull, "the same from a promotion that comes as long after the build as the whole pull takes")
+	replace("image_after_build", 0, largeApp.build, "from the end of the build to the first answer of the new image")
+	replace("image_after_wait", pull, largeApp.build,
+		"the same from a promotion that comes as long after the build as the whole pull takes")
+	replace("image_after_dockerfile", 0, largeApp.buildFrom, "the same at once, after a Dockerfile with FROM and one RUN")
 }
 
 // largeImage is busybox with copies of Go's own directory: sources, test data and programs.
@@ -170,14 +174,25 @@ func (l *largeImage) newApp(t *testing.T) largeApp {
 
 // build makes a release whose copies answer with the name of their image, and their own.
 func (a largeApp) build(image string) {
-	a.Must("build", "-a", "large", a.source(fmt.Sprintf(`services:
+	a.Must("build", "-a", "large", a.source(largeManifest(image, "image: "+image)))
+}
+
+// buildFrom is build with a Dockerfile that begins with the image.
+func (a largeApp) buildFrom(image string) {
+	dir := a.source(largeManifest(image, "build: ."))
+	a.check(os.WriteFile(filepath.Join(dir, "Dockerfile"), []byte("FROM "+image+"\nRUN date >/built\n"), 0o600))
+	a.Must("build", "-a", "large", dir)
+}
+
+func largeManifest(image, origin string) string {
+	return fmt.Sprintf(`services:
   web:
-    image: %s
-    command: mkdir /www && echo %[1]s $(hostname) >/www/index.html && exec httpd -f -p 8000 -h /www
+    %s
+    command: mkdir /www && echo %s $(hostname) >/www/index.html && exec httpd -f -p 8000 -h /www
     port: 8000
     init: true
     scale: {count: %d}
-`, image, imageNodes)))
+`, origin, image, imageNodes)
 }
 
 // promote returns the seconds until some copies of an image have answered, which must be on different nodes.

@@ -73,6 +73,7 @@ type Server struct {
 	traffic   map[api.NodeID][]api.ServiceRequests
 	held      chan struct{}
 	doubts    chan struct{}
+	pushed    chan upcoming // from builds that go on, for the pacer
 
 	cache   assignmentCache
 	storing atomic.Int64 // reports of processes that are proposed, and not applied yet
@@ -87,8 +88,8 @@ func New(cfg Config) *Server {
 		cfg: cfg, beats: map[api.NodeID]time.Time{}, sessions: map[api.NodeID]*session{},
 		tunnels: map[string]*Tunnel{}, loads: map[api.NodeID]nodeLoad{},
 		balancers: map[api.NodeID][]api.BalancerStatus{}, canaries: map[api.NodeID][]api.CanaryCount{},
-		requests: map[api.NodeID]nodeRequests{},
-		traffic:  map[api.NodeID][]api.ServiceRequests{}, held: make(chan struct{}, 1), doubts: make(chan struct{}, 1),
+		requests: map[api.NodeID]nodeRequests{}, pushed: make(chan upcoming, upcomingMax),
+		traffic: map[api.NodeID][]api.ServiceRequests{}, held: make(chan struct{}, 1), doubts: make(chan struct{}, 1),
 	}
 }
 

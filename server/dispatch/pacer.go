@@ -83,6 +83,8 @@ func (k *pacer) run(ctx context.Context, updates <-chan raftstore.Update) {
 				return
 			}
 			k.handle(ctx, u)
+		case image := <-k.server.pushed:
+			k.announce(k.docs.view, image)
 		case <-timer.C:
 			tasks := k.backlogTurn(time.Now()) <= 0 // asked first, or documents could take every turn
 			if k.idle(time.Now()) <= 0 {

@@ -59,6 +59,9 @@ func (s *Server) receive(ctx context.Context, c *session, fail func(error)) erro
 			return err
 		}
 		s.heard(c.node)
+		if pushed := m.GetUpcoming(); pushed != nil {
+			s.relay(s.cfg.Store.View(), c.node, pushed)
+		}
 		if c.reports.add(m) {
 			go s.storeReports(ctx, c, fail)
 		}

@@ -1,23 +1,53 @@
 package dispatch
 
 import (
+	digests "github.com/opencontainers/go-digest"
+
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
 )
 
 // The next copies of a service mostly run where the last ones do. So these nodes are told of a new image as soon as a
-// release has it. They pull it while hooks run, while a gate is closed, and while copies on other nodes are replaced.
+// build has pushed it or its base, and again when a release has it. They pull it while the build and hooks run, while a
+// gate is closed, and while copies on other nodes are replaced.
+
+// upcoming is an image that the next copies of a service will probably need.
+type upcoming struct {
+	service api.ServiceKey
+	image   api.Image
+}
 
 // upcomingMax is how many such messages wait for one node. Its processes pull the images of any others.
 const upcomingMax = 8
+
+// relay passes on what a node has pushed, if it builds for that app. No node can make others pull what it likes.
+func (s *Server) relay(v *state.View, from api.NodeID, m *pb.Upcoming) {
+	app := api.AppName(m.GetApp())
+	image, err := pb.Unmarshal[api.Image](m.GetImage())
+	if err != nil || image.Repository != string(app) || digests.Digest(image.Digest).Validate() != nil {
+		return
+	}
+	for p := range v.TransientOn(from) {
+		if p.Kind == api.KindBuild && p.App == app {
+			select {
+			case s.pushed <- upcoming{api.ServiceKey{App: app, Service: api.ServiceName(m.GetService())}, image}:
+			default:
+			}
+			return
+		}
+	}
+}
 
 // announceImages tells nodes of the images that some apps have got between two states.
 func (k *pacer) announceImages(before, now *state.View, apps map[api.AppName]bool) {
 	for name := range apps {
 		for _, r := range upcomingReleases(before, now, name) {
-			for i := range r.Services {
-				k.announce(now, r, &r.Services[i])
+			build, ok := now.Build(r.Build)
+			for i := 0; ok && i < len(r.Services); i++ {
+				if spec := &r.Services[i]; spec.Resource == "" { // the version of a database belongs to its data
+					k.announce(now, upcoming{api.ServiceKey{App: name, Service: spec.Name}, build.Images[spec.Name]})
+				}
 			}
 		}
 	}
@@ -49,18 +79,13 @@ func upcomingReleases(before, now *state.View, name api.AppName) (all []*api.Rel
 	return all
 }
 
-// announce tells the nodes with copies of a service of its image in a release. Nobody waits for that, so they go to the
-// backlog.
-func (k *pacer) announce(v *state.View, r *api.Release, spec *api.ServiceSpec) {
-	build, ok := v.Build(r.Build)
-	if !ok || spec.Resource != "" { // the version of a database belongs to its data
-		return
-	}
+// announce tells the nodes with copies of a service of an image. Nobody waits for that, so they go to the backlog.
+func (k *pacer) announce(v *state.View, u upcoming) {
 	m := &pb.ServerMessage{Kind: &pb.ServerMessage_Upcoming{Upcoming: &pb.Upcoming{
-		App: string(r.App), Service: string(spec.Name), Image: pb.Marshal(build.Images[spec.Name]),
+		App: string(u.service.App), Service: string(u.service.Service), Image: pb.Marshal(u.image),
 	}}}
 	told := map[api.NodeID]bool{}
-	for p := range v.LiveOf(api.ServiceKey{App: r.App, Service: spec.Name}) {
+	for p := range v.LiveOf(u.service) {
 		if p.Kind == api.KindService && !told[p.Node] {
 			told[p.Node] = true
 			if k.server.queueUpcoming(p.Node, m) {

@@ -1,0 +1,104 @@
+package build
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/containerd/platforms"
+	"github.com/moby/buildkit/client"
+	"github.com/moby/buildkit/client/llb"
+	"github.com/moby/buildkit/frontend/dockerfile/instructions"
+	"github.com/moby/buildkit/frontend/dockerfile/parser"
+	"github.com/moby/buildkit/frontend/dockerfile/shell"
+	"github.com/opencontainers/go-digest"
+
+	"slipway/api"
+)
+
+// Most of a large image is often its base. If the engine has to download that, the nodes lack it too. So the base is
+// then pushed as an image of its own, and nodes pull it while the steps run. The engine downloads it only once, and the
+// last push finds its layers in the registry. A build that downloads nothing large does none of this.
+
+// layerLarge is the size from which a layer is worth that, in bytes.
+const layerLarge = 10e6
+
+// downloadsLarge reports whether the engine has begun to download a large layer.
+func downloadsLarge(s *client.SolveStatus) bool {
+	return slices.ContainsFunc(s.Statuses, func(work *client.VertexStatus) bool {
+		return work.Total >= layerLarge && digest.Digest(work.ID).Validate() == nil
+	})
+}
+
+// pushBase pushes the layers that a plan begins with. Its errors are left to the build, which has the same ones.
+func pushBase(ctx context.Context, engine *client.Client, job *Job, p *plan) {
+	if p.from == "" || len(p.bases) > 0 || job.Pushed == nil {
+		return
+	}
+	layers, err := llb.Image(p.from).Marshal(ctx, llb.Platform(platforms.DefaultSpec()))
+	if err != nil {
+		return
+	}
+	build, err := solveOptions(job, p, "")
+	if err != nil {
+		return
+	}
+	build.Exports[0].Attrs["name"] += ".base"
+	options := client.SolveOpt{SourcePolicy: build.SourcePolicy, Session: build.Session, Exports: build.Exports}
+	if response, err := engine.Solve(ctx, layers, options, nil); err == nil {
+		job.Pushed(p.services, api.Image{Repository: string(job.App), Digest: response.ExporterResponse[digestKey]})
+	}
+}
+
+// baseOf returns the name of the image that the target of a Dockerfile begins with, or "" if that is not certain.
+func baseOf(text []byte, target string, args map[string]string) string {
+	parsed, err := parser.Parse(bytes.NewReader(text))
+	if err != nil {
+		return ""
+	}
+	stages, global, err := instructions.Parse(parsed.AST, nil)
+	if err != nil {
+		return ""
+	}
+	expand := expander(parsed.EscapeToken, global, args)
+	name, found := target, false
+	for i, stage := range slices.Backward(stages) {
+		if isLast := i == len(stages)-1; !strings.EqualFold(stage.Name, name) && (target != "" || !isLast) {
+			continue
+		}
+		name, found = expand(stage.BaseName), true
+		if name == "" || stage.Platform != "" {
+			return ""
+		}
+	}
+	isStage := func(s instructions.Stage) bool { return strings.EqualFold(s.Name, name) }
+	if !found || name == "scratch" || slices.ContainsFunc(stages, isStage) {
+		return ""
+	}
+	return name
+}
+
+// expander returns a function that replaces the arguments in a word of FROM. It returns "" if one is not known here.
+func expander(escape rune, global []instructions.ArgCommand, args map[string]string) func(string) string {
+	var known []string
+	expand := func(word string) string {
+		text, unknown, err := shell.NewLex(escape).ProcessWord(word, shell.EnvsFromSlice(known))
+		if err != nil || len(unknown) > 0 {
+			return ""
+		}
+		return text
+	}
+	for _, line := range global {
+		for _, arg := range line.Args {
+			value, given := args[arg.Key]
+			if !given {
+				value = expand(arg.ValueString())
+			}
+			if value != "" {
+				known = append(known, arg.Key+"="+value)
+			}
+		}
+	}
+	return expand
+}
