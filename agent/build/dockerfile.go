@@ -111,8 +111,8 @@ func (t *tree) readDockerfile(file *node) ([]byte, error) {
 	return io.ReadAll(t.open(file))
 }
 
-// declarations returns the names of the arguments and of the stages that a Dockerfile declares. One that it cannot parse
-// is left to the engine, whose error explains more.
+// declarations returns the names of the arguments and of the stages that a Dockerfile declares. One that it cannot
+// parse is left to the engine, whose error explains more.
 func declarations(text []byte) (args, stages map[string]bool) {
 	args, stages = map[string]bool{}, map[string]bool{}
 	parsed, err := parser.Parse(bytes.NewReader(text))

@@ -7,12 +7,13 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/e2e/virtual"
 	"slipway/raftstore/state"
 )
 
 // TestWhatABuildHasPushedReachesTheNodesOfItsService: s0 runs the service, s1 builds for its app, and s2 does neither.
 func TestWhatABuildHasPushedReachesTheNodesOfItsService(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
 		r, s := newBatchRack(t, 3), New(Config{})
 		r.placeCopy("s0")
 		r.must(state.CreateProcess{Process: api.Process{ID: "pbuild", Kind: api.KindBuild, App: "shop", Build: "B1"}})
