@@ -166,9 +166,9 @@ func (s CLI) changeCommand(v shell.Command, change func(args []string) api.Manif
 func (s CLI) addResourceCommand() *cobra.Command {
 	name := ""
 	c := s.changeCommand(shell.Command{
-		Use: "add TYPE", Short: "Add a database or a cache", Args: shell.Between(1, 1),
-		Long: "Add a postgres, postgis, mysql, mariadb, redis, valkey or memcached. All services get its URL, in a\n" +
-			"variable with its name: DATABASE_URL, REDIS_URL.",
+		Use: "add TYPE", Short: "Add a database, a cache, a bucket or mail", Args: shell.Between(1, 1),
+		Long: "Add a postgres, postgis, mysql, mariadb, mongodb, redis, valkey, memcached, s3 or smtp. All services\n" +
+			"get its URL, in a variable with its name: DATABASE_URL, REDIS_URL.",
 		Example: "  slipway resources add postgres\n  slipway resources add redis --name cache",
 	}, func(args []string) api.ManifestChange {
 		return api.ManifestChange{Kind: api.AddResource, Type: args[0], Name: api.ResourceName(name)}

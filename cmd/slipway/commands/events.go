@@ -19,9 +19,8 @@ func (s CLI) eventsCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
 		Use: "events", Short: "Show what happened, or follow what happens",
 		Long: "Print events as they happen: who did what and why, and what the rack did. With --since or --last,\n" +
-			"print past events instead; add --follow to continue with new ones. The rack keeps the last 1000\n" +
-			"events that users caused, and 1000 others about apps, deployments, builds and nodes, but not those\n" +
-			"of processes.",
+			"print past events instead; add --follow to continue with new ones. The rack keeps up to 10,000\n" +
+			"changes by users for 400 days, and as many events of its own for 90, but not those of processes.",
 		Example: "  slipway events\n  slipway events --all --last 50\n  slipway events --all --since 1h --json",
 	})
 	c.RunE = func(c *cobra.Command, _ []string) error {

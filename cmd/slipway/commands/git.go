@@ -21,8 +21,8 @@ import (
 // user's own repository. No hook is involved, and the rack needs no git.
 func (s CLI) gitCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
-		Use: "git", Short: "Deploy with git push", Example: "  slipway git connect acme/shop\n  slipway git remote",
-		Long: "Deploy with git push. After \"slipway git connect\", the rack deploys what you push to GitHub, GitLab or\n" +
+		Use: "git", Short: "Deploy each push to git", Example: "  slipway git connect acme/shop\n  slipway git remote",
+		Long: "Deploy each push. After \"slipway git connect\", the rack deploys what you push to GitHub, GitLab or\n" +
 			"Gitea. Without such a host, \"slipway git remote\" adds a remote to the repository of the current\n" +
 			"directory. To deploy a branch, push it there: git push slipway main",
 	})

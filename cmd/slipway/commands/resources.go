@@ -25,7 +25,8 @@ func (s CLI) resourcesCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
 		Use: "resources", Short: "Manage the databases and caches of an app", Run: list,
 		Long: "List the resources of the active release, and those that are no longer in the manifest but still\n" +
-			"have data. The rack runs postgres, postgis, mysql, mariadb, redis, valkey and memcached.",
+			"have data. The rack runs postgres, postgis, mysql, mariadb, mongodb, redis, valkey, memcached, s3\n" +
+			"and smtp.",
 		Example: "  slipway resources -a shop\n  slipway resources export database -f shop.sql",
 	})
 	c.AddCommand(
@@ -53,7 +54,7 @@ func (s CLI) resourcesCommand() *cobra.Command {
 		}),
 		s.NewCommand(shell.Command{
 			Use: "console RESOURCE", Short: "Open a database console", Args: shell.Between(1, 1),
-			Long:    "Open the client of a database or cache: psql, mysql or redis-cli.",
+			Long:    "Open the client of a database or cache: psql, mysql, mongosh or redis-cli.",
 			Example: "  slipway resources console database",
 			Run:     s.withResource(s.enterResource),
 		}),

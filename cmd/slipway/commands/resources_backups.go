@@ -34,7 +34,7 @@ func (s CLI) backupResourceCommand() *cobra.Command {
 			return s.Print(b, shell.Nothing)
 		}),
 	})
-	c.Flags().BoolVar(&base, "base", false, "make a base backup of Postgres, for restores to a point in time, instead")
+	c.Flags().BoolVar(&base, "base", false, "make a base backup, for restores to a point in time, instead")
 	return c
 }
 

@@ -42,9 +42,9 @@ func (s CLI) restoreResourceCommand() *cobra.Command {
 			return s.Print(done, shell.Nothing)
 		},
 	})
-	c.Flags().StringVar(&point.at, "at", "", "restore Postgres to this time; in UTC, unless it ends with a zone such as +02:00")
-	c.Flags().StringVar(&point.release, "before-release", "", "restore Postgres to before this release and its migrations")
-	c.Flags().BoolVar(&point.latest, "latest", false, "restore Postgres to the latest moment of its archive")
+	c.Flags().StringVar(&point.at, "at", "", "restore to this time; in UTC, unless it ends with a zone such as +02:00")
+	c.Flags().StringVar(&point.release, "before-release", "", "restore to before this release and its migrations")
+	c.Flags().BoolVar(&point.latest, "latest", false, "restore to the latest moment of its archive")
 	c.Flags().StringVar(&to, "to", "", "restore into this database instead")
 	c.Flags().BoolVar(&noBackup, "no-backup", false, "do not back up the data that is replaced")
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
@@ -57,8 +57,9 @@ volume on any node, and switches to it only when that has succeeded. The old vol
 day, see: slipway volumes. If the database runs, its data is also backed up first. If you interrupt
 the command, the rack continues; see: slipway operations
 
-Postgres can also be restored to any second of the window that slipway resources info shows, without
-a backup first. If its data is lost, the default is the latest moment, unless a backup is newer.
+Postgres, MySQL and MariaDB can also be restored to any second of the window that slipway resources
+info shows, without a backup first. If their data is lost, the default is the latest moment, unless a
+backup is newer.
 
 With --to, restore into another database of the same type; the first one does not change.`
 
