@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"log/slog"
 	"maps"
 	"net/http"
 	"slices"
@@ -54,24 +55,23 @@ func (s *Server) fromServer(r *http.Request) error {
 // shared reports whether a repository belongs to no app.
 func shared(repo string) bool { return api.CheckName("app", repo) != nil }
 
-// keepContent copies every image and source that the state needs to this server, also those from the time before it
+// keepContent copies every image and object that the state needs to this server, also those from the time before it
 // joined or while it was down.
 func (s *Server) keepContent(ctx context.Context) error {
-	images, sources := make(chan struct{}, 1), make(chan struct{}, 1)
+	images, sources, release := make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)
 	_, updates := s.store.Follow(ctx, func(ch state.Changes) state.Changes {
 		return state.Changes{All: ch.All, Apps: ch.Apps, Builds: ch.Builds}
 	})
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error {
+		var kept *api.KeptRelease
 		for u := range updates {
-			if !u.Changes.All && len(u.Changes.Builds)+len(u.Changes.Apps) == 0 {
-				continue
+			if u.Changes.All || len(u.Changes.Builds)+len(u.Changes.Apps) > 0 {
+				signal(images, sources)
 			}
-			for _, changed := range []chan struct{}{images, sources} {
-				select {
-				case changed <- struct{}{}:
-				default:
-				}
+			if now := u.View.Rack().Release; now != kept {
+				kept = now
+				signal(release)
 			}
 		}
 		return nil
@@ -85,7 +85,30 @@ func (s *Server) keepContent(ctx context.Context) error {
 			Missing: s.missingSources, Fetch: s.sources.Fetch, Logger: s.cfg.Log, Left: s.metrics.missing("source"),
 		}.Run(ctx, sources)
 	})
+	group.Go(func() error { // a restored rack has these nowhere, so only whoever asks for one is told that it is missing
+		return registry.Replicator[string]{
+			Missing: s.missingReleaseFiles, Fetch: s.sources.Fetch, Logger: slog.New(slog.DiscardHandler),
+		}.Run(ctx, release)
+	})
 	return group.Wait()
+}
+
+// signal wakes the readers of some channels, unless they are woken already.
+func signal(all ...chan struct{}) {
+	for _, changed := range all {
+		select {
+		case changed <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// missingReleaseFiles is missingSources for the release that the rack keeps. It is needed most when a server is lost.
+func (s *Server) missingReleaseFiles() []string {
+	if len(s.peers()) == 0 {
+		return nil
+	}
+	return s.sources.Missing(releaseFiles(s.store.View()))
 }
 
 // missingSources lists the sources that this server lacks, in a stable order. It is empty without other servers,

@@ -34,16 +34,23 @@ func sourcesInUse(v *state.View) map[string]bool {
 	return keep
 }
 
-// objectsInUse adds the files of the kept release to sourcesInUse. A server fetches those only when it is asked for
-// one, because a restored rack has them nowhere.
+// objectsInUse adds the files of the kept release to sourcesInUse.
 func objectsInUse(v *state.View) map[string]bool {
 	keep := sourcesInUse(v)
-	if release := v.Rack().Release; release != nil {
-		for _, f := range release.Files {
-			keep[f.Digest] = true
-		}
+	for _, digest := range releaseFiles(v) {
+		keep[digest] = true
 	}
 	return keep
+}
+
+// releaseFiles returns the digests of the files of the release that the rack keeps.
+func releaseFiles(v *state.View) (digests []string) {
+	if release := v.Rack().Release; release != nil {
+		for _, f := range release.Files {
+			digests = append(digests, f.Digest)
+		}
+	}
+	return digests
 }
 
 // imagesInUse returns the digests that a repository must keep, nil for all. The repository of an app keeps the images

@@ -42,6 +42,28 @@ func TestSourcesAreOnEveryServer(t *testing.T) {
 	}
 }
 
+// TestTheKeptReleaseReachesANewServer: or the loss of the first server takes the package for its successor along.
+func TestTheKeptReleaseReachesANewServer(t *testing.T) {
+	all := startThree(t)
+	away := all[(awaitLeader(t, all)+1)%3]
+	away.end()
+	rest := without(all, away)
+	one := rest[awaitLeader(t, rest)]
+	digest, size, err := one.sources.Put(t.Context(), strings.NewReader("a package"), api.MiB)
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := api.ReleaseFile{Name: "slipway_1_amd64.deb", Digest: digest, Size: api.Bytes(size)}
+	keep := state.KeepRelease{Release: api.KeptRelease{Version: "v1", Files: []api.ReleaseFile{file}}}
+	if res, err := one.store.Propose(t.Context(), one.entry(keep)); err != nil || res.Err != nil {
+		t.Fatal(err, res.Err)
+	}
+	cfg := away.cfg
+	cfg.Bootstrap, cfg.Join, cfg.Token = false, nil, ""
+	late := start(t, cfg)
+	await.For(t, "the package", 30*time.Second, func() (string, bool) { return "", late.sources.Holds(digest) })
+}
+
 func without(all []*member, one *member) (out []*member) {
 	for _, m := range all {
 		if m != one {
