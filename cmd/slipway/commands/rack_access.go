@@ -76,7 +76,7 @@ func (s CLI) access(ctx context.Context, role string, life time.Duration) error 
 	})
 }
 
-// apiHost returns the address of the HTTP API: the host that the CLI connects to, with the HTTPS port of that server.
+// apiHost returns the address of the HTTP API of the rack that the CLI is logged in to.
 func (s CLI) apiHost(ctx context.Context, rack *client.Client) (string, error) {
 	servers, err := rack.Servers(ctx)
 	if err != nil {
@@ -90,10 +90,29 @@ func (s CLI) apiHost(ctx context.Context, rack *client.Client) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	i := max(slices.IndexFunc(servers, func(one api.Server) bool { return one.Addr == target.Addr }), 0)
-	host, _, err := net.SplitHostPort(target.Addr)
+	return httpsAddress(answering(ctx, target, servers), servers)
+}
+
+// answering returns the address of a login. If that machine is gone, it returns the address of a server that is alive.
+func answering(ctx context.Context, login client.Context, servers []api.Server) string {
+	alive := slices.IndexFunc(servers, func(one api.Server) bool { return one.Status == "alive" })
+	if alive < 0 || len(login.Servers) == 0 { // so the CLI has reached the rack at that address
+		return login.Addr
+	}
+	conn, err := (&net.Dialer{Timeout: 2 * time.Second}).DialContext(ctx, "tcp", login.Addr)
 	if err != nil {
-		return "", fmt.Errorf("address %q of the rack: %w", target.Addr, err)
+		return servers[alive].Addr
+	}
+	conn.Close()
+	return login.Addr
+}
+
+// httpsAddress returns the host of an address, with the HTTPS port of the server there.
+func httpsAddress(addr string, servers []api.Server) (string, error) {
+	i := max(slices.IndexFunc(servers, func(one api.Server) bool { return one.Addr == addr }), 0)
+	host, _, err := net.SplitHostPort(addr)
+	if err != nil {
+		return "", fmt.Errorf("address %q of the rack: %w", addr, err)
 	}
 	if len(servers) == 0 {
 		return "", api.Errorf(api.CodeUnavailable, "the rack reports no servers; try again in a moment")
