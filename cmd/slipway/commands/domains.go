@@ -87,8 +87,14 @@ func (s CLI) printDomains(domains []api.Domain) error {
 			}
 		}
 	}
-	if err := s.Table(head, rows); err != nil || len(records) == 0 {
+	if err := s.Table(head, rows); err != nil {
 		return err
+	}
+	if i := slices.IndexFunc(domains, func(d api.Domain) bool { return d.DNS != nil && d.DNS.Problem != "" }); i >= 0 {
+		s.Say("note: %s", domains[i].DNS.Problem) // the others mostly have the same cause
+	}
+	if len(records) == 0 {
+		return nil
 	}
 	slices.SortFunc(records, slices.Compare)
 	if err := s.Println("\nSet these DNS records, and remove others for the same names:"); err != nil {
@@ -103,7 +109,7 @@ func leadsTo(dns *api.DomainDNS) string {
 	case dns == nil:
 		return "not looked up"
 	case dns.Problem != "":
-		return dns.Problem
+		return "not known"
 	case dns.Here:
 		return "this rack"
 	case len(dns.Leads) == 0:
