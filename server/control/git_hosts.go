@@ -3,6 +3,8 @@ package control
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
+	"errors"
 	"net/url"
 	"path"
 	"slices"
@@ -61,7 +63,11 @@ func (s *Server) putGitHost(ctx context.Context, r *pb.GitHostRequest) (h api.Gi
 	}
 	defer client.Close()
 	if h.Account, err = client.Login(ctx); err != nil {
-		return h, api.Errorf(api.CodeInvalid, "git host %s was not stored: %w; check its URL, kind and token", h.Name, err)
+		next := "check its URL, kind and token"
+		if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
+			next = "if its certificate is from a CA of your own, name that with --ca"
+		}
+		return h, api.Errorf(api.CodeInvalid, "git host %s was not stored: %w; %s", h.Name, err, next)
 	}
 	record := state.GitHost{GitHost: h}
 	if record.Sealed, err = seal(s.secrets.keyring, secrets, "git/"+h.Name+"/"+h.URL); err != nil {
