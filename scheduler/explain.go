@@ -88,6 +88,14 @@ func (s *search) serviceRefusal(i int32) refusal {
 	return refusal{}
 }
 
+// volumeNodeName returns the name of the node with the data, or its ID if that is all that is known.
+func (s *search) volumeNodeName() string {
+	if i, ok := s.c.index[s.q.volumeNode]; ok && s.c.nodes[i] != nil && s.c.nodes[i].Name != "" {
+		return s.c.nodes[i].Name
+	}
+	return string(s.q.volumeNode)
+}
+
 // whyNotVolumeNode returns why the node with the data cannot take a copy.
 func (s *search) whyNotVolumeNode() *reasons {
 	r := newReasons(s.sh.ask)
@@ -96,7 +104,7 @@ func (s *search) whyNotVolumeNode() *reasons {
 		r.held[fmt.Sprintf("its volume is on node %s, which is gone", s.q.volumeNode)]++
 		return r
 	}
-	r.prefix = fmt.Sprintf("its volume is on node %s: ", s.q.volumeNode)
+	r.prefix = fmt.Sprintf("its volume is on node %s: ", s.volumeNodeName())
 	switch why := s.sh.nodeResults[i].why; {
 	case s.sh.suitsButForDisk(i):
 		if no := s.serviceRefusal(i); no != (refusal{}) {

@@ -109,7 +109,7 @@ func (s *search) filters() ([]api.Filter, []int32) {
 func (s *search) refusal(i int32) refusal {
 	switch why := s.sh.nodeResults[i].why; {
 	case s.q.volumeNode != "" && s.q.volumeNode != s.c.ids[i]:
-		return refusal{volumeElsewhere, string(s.q.volumeNode)}
+		return refusal{volumeElsewhere, s.volumeNodeName()}
 	case why >= 0 && (s.sh.causes[why] != diskFull || s.minds(i)):
 		return s.sh.causes[why]
 	}
@@ -212,7 +212,7 @@ func (s *search) shortcomings(i int32) []api.Shortcoming {
 		out = append(out, api.Shortcoming{Name: r.name(), Text: s.c.hint(r, r.text(s.sh.ask))})
 	}
 	if s.q.volumeNode != "" && s.q.volumeNode != n.ID {
-		add(refusal{volumeElsewhere, string(s.q.volumeNode)})
+		add(refusal{volumeElsewhere, s.volumeNodeName()})
 	}
 	if n.Pool != s.sh.pool {
 		add(refusal{wrongPool, "in pool " + string(s.sh.pool)})
