@@ -96,7 +96,7 @@ func (s CLI) apiHost(ctx context.Context, rack *client.Client) (string, error) {
 // answering returns the address of a login. If that machine is gone, it returns the address of a server that is alive.
 func answering(ctx context.Context, login client.Context, servers []api.Server) string {
 	alive := slices.IndexFunc(servers, func(one api.Server) bool { return one.Status == "alive" })
-	if alive < 0 || len(login.Servers) == 0 { // so the CLI has reached the rack at that address
+	if alive < 0 || len(login.Others)+len(login.Servers) == 0 { // so the CLI has reached the rack at that address
 		return login.Addr
 	}
 	conn, err := (&net.Dialer{Timeout: 2 * time.Second}).DialContext(ctx, "tcp", login.Addr)

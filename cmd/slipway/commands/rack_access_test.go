@@ -14,14 +14,16 @@ func TestLinksLeadToAServerThatAnswers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	login := client.Context{Addr: first.Addr().String(), Servers: []string{"192.0.2.2:7420", "192.0.2.3:7420"}}
+	addr, known := first.Addr().String(), []string{"192.0.2.2:7420", "192.0.2.3:7420"}
 	servers := []api.Server{
 		{Addr: "192.0.2.2:7420", Registry: "192.0.2.2:7421", Status: "silent"},
 		{Addr: "192.0.2.3:7420", Registry: "192.0.2.3:8421", Status: "alive"},
 	}
 	for _, want := range []string{"127.0.0.1:7421", "192.0.2.3:8421"} {
-		if got, err := httpsAddress(answering(t.Context(), login, servers), servers); got != want {
-			t.Errorf("the link leads to %s, want %s: %v", got, want, err)
+		for _, login := range []client.Context{{Addr: addr, Others: known}, {Addr: addr, Servers: known}} {
+			if got, err := httpsAddress(answering(t.Context(), login, servers), servers); got != want {
+				t.Errorf("the link of %+v leads to %s, want %s: %v", login, got, want, err)
+			}
 		}
 		first.Close()
 	}
