@@ -84,9 +84,14 @@ func TestRefusals(t *testing.T) {
 func TestLines(t *testing.T) {
 	t.Parallel()
 	services, redis := []api.ServiceName{"web"}, api.ManifestChange{Kind: api.AddResource, Type: "redis"}
-	got, err := edit.Lines(services, redis)
+	got, err := edit.Lines("services: {web: {volumes: [/data]}}", services, redis)
 	if want := "services:\n  web:\n    resources: [redis]\nresources:\n  redis:\n    type: redis\n"; got != want {
 		t.Errorf("%v:\n%s", err, got)
+	}
+	got, err = edit.Lines("services: {web: {resources: [database], volumes: [/data]}}", services, redis,
+		api.ManifestChange{Kind: api.AddVolume, Path: "/cache"})
+	if want := "    resources: [database, redis]\n    volumes: [/data, /cache]\n"; !strings.Contains(got, want) {
+		t.Errorf("lists lose what they have (%v):\n%s", err, got)
 	}
 	got, err = edit.ComposeLines(services, func(kind string) string { return kind + ":8" }, redis)
 	if want := "services:\n  redis:\n    image: redis:8\n"; got != want {

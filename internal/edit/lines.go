@@ -12,9 +12,34 @@ import (
 )
 
 // Lines returns what somebody must add to a manifest for some changes: their keys, below those that lead to them.
-// services are those of the manifest.
-func Lines(services []api.ServiceName, changes ...api.ManifestChange) (string, error) {
-	return lines(services, changes, (*document).change)
+// services are those of the manifest. A list that grows is shown whole, to replace the one that is there.
+func Lines(manifest string, services []api.ServiceName, changes ...api.ManifestChange) (string, error) {
+	old, err := parse(manifest)
+	if err != nil { // it may be YAML only when its variables are filled in
+		return lines(services, changes, (*document).change)
+	}
+	return lines(services, changes, func(d *document, c api.ManifestChange) error {
+		err := d.change(c)
+		d.keepLists(old)
+		return err
+	})
+}
+
+// keepLists puts what the lists of services have in an old manifest before what the document adds to them.
+func (d *document) keepLists(old *document) {
+	services := find(d.root, "services")
+	for _, name := range names(services) {
+		for _, key := range []string{"resources", "volumes"} {
+			list, had := find(find(services, name), key), find(find(find(old.root, "services"), name), key)
+			if list == nil || had == nil || had.Kind != yaml.SequenceNode {
+				continue
+			}
+			added := slices.DeleteFunc(list.Content, func(n *yaml.Node) bool {
+				return slices.ContainsFunc(had.Content, func(o *yaml.Node) bool { return o.Value == n.Value })
+			})
+			list.Content, list.Style = slices.Concat(had.Content, added), had.Style
+		}
+	}
 }
 
 // ComposeLines is Lines for a Compose file. image returns that of a type of resource.

@@ -244,7 +244,7 @@ func linesFor(v *state.View, a *api.App, file string, changes []api.ManifestChan
 	if strings.Contains(file, "compose") {
 		out.Lines, err = edit.ComposeLines(services, defaultImage, changes...)
 	} else {
-		out.Lines, err = edit.Lines(services, changes...)
+		out.Lines, err = edit.Lines(b.Manifest, services, changes...)
 	}
 	return out, err
 }
