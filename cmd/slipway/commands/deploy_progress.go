@@ -231,7 +231,7 @@ func processLine(p api.ProcessInfo) progressLine {
 	if p.Kind == api.KindRun && p.Command != string(api.HookOnce) {
 		l.service = shell.OneLine(p.Command) + " of " + l.service
 	}
-	if p.Message != "" && !p.Ready && (p.Exit == nil || p.Message != fmt.Sprintf("exited with code %d", *p.Exit)) {
+	if !p.Ready && p.Status != "complete" && (p.Exit == nil || p.Message != fmt.Sprintf("exited with code %d", *p.Exit)) {
 		l.detail = shell.OneLine(p.Message)
 	}
 	switch {
