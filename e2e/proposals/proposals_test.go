@@ -37,7 +37,9 @@ func TestProposals(t *testing.T) {
 	r := rig.Start(t, rig.Config{Place: rig.InOneProcess})
 	baseImages(t, r)
 	if all() {
-		r.BaseImages("golang", "postgres", "redis")
+		r.BaseImages("golang")
+		r.DefaultDatabases()
+		typeStartPages(t, r)
 	}
 	for _, file := range names {
 		name := strings.TrimSuffix(filepath.Base(file), ".txtar")

@@ -1,22 +1,14 @@
 package real
 
 import (
-	"archive/tar"
-	"bytes"
 	"compress/gzip"
-	"crypto/tls"
-	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/google/go-containerregistry/pkg/authn"
 	"github.com/google/go-containerregistry/pkg/crane"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
@@ -125,53 +117,4 @@ func must(t *testing.T, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-}
-
-// registry returns the address of the rack's registry, and how to use it.
-func registry(r *rig.Test) (addr string, options []crane.Option) {
-	at, err := r.Registry()
-	must(r.T, err)
-	return at.Addr, []crane.Option{crane.WithAuth(&authn.Basic{Username: at.User, Password: at.Password}),
-		crane.WithTransport(&http.Transport{TLSClientConfig: &tls.Config{RootCAs: at.CA, ServerName: at.ServerName}})}
-}
-
-// retag publishes an image of the rack under a name. With files, it gets them in one more layer.
-func retag(r *rig.Test, from, to string, files ...map[string][]byte) {
-	r.T.Helper()
-	addr, options := registry(r)
-	image, err := crane.Pull(addr+"/"+from, options...)
-	must(r.T, err)
-	for _, some := range files {
-		image, err = mutate.AppendLayers(image, layerOf(r.T, some))
-		must(r.T, err)
-	}
-	must(r.T, crane.Push(image, addr+"/library/"+to, options...))
-	want, err := image.Digest()
-	must(r.T, err)
-	servers, err := r.Client.Servers(r.T.Context())
-	must(r.T, err)
-	for _, s := range servers { // they copy a tag from each other after the push, and a node may ask any
-		r.Await("the tag on "+s.Name, 30*time.Second, func() (string, bool) {
-			got, err := crane.Digest(s.Registry+"/library/"+to, options...)
-			return fmt.Sprint(got, err), got == want.String()
-		})
-	}
-}
-
-// layerOf returns a layer with files that everybody can read and run.
-func layerOf(t *testing.T, files map[string][]byte) v1.Layer {
-	t.Helper()
-	var archive bytes.Buffer
-	w := tar.NewWriter(&archive)
-	for name, content := range files {
-		must(t, w.WriteHeader(&tar.Header{Name: name, Mode: 0o755, Size: int64(len(content))}))
-		_, err := w.Write(content)
-		must(t, err)
-	}
-	must(t, w.Close())
-	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) {
-		return io.NopCloser(bytes.NewReader(archive.Bytes())), nil
-	})
-	must(t, err)
-	return layer
 }

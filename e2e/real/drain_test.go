@@ -31,7 +31,7 @@ func TestADrainKeepsAddressesStraysAndTrials(t *testing.T) {
 	need.Long(t)
 	r := rig.Start(t, rig.Config{Place: rig.OnHosts, Servers: 3, Nodes: 3})
 	r.BaseImages("postgres")
-	retag(r, "library/postgres:15", "notes:1")
+	r.Retag("library/postgres:15", "notes:1")
 	deployText(r, "shop", movingManifest)
 	in := func(service, script string) string {
 		out, _ := r.Slipway("exec", service, "-a", "shop", "--", "sh", "-c", script)
@@ -79,7 +79,7 @@ func TestADrainKeepsAddressesStraysAndTrials(t *testing.T) {
 	shows("api", "cat /uploads/boat.png", "mine")
 	r.Must("nodes", "uncordon", string(first.Node))
 
-	retag(r, "library/postgres:15", "notes:1", map[string][]byte{"version": []byte("2")})
+	r.Retag("library/postgres:15", "notes:1", map[string][]byte{"version": []byte("2")})
 	p, err := r.Propose(t.Context(), "shop", api.ProposedChange{Kind: api.ProposeUpdate})
 	must(t, err)
 	drain("api")

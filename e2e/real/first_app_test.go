@@ -36,9 +36,7 @@ func TestFromARepositoryToAURL(t *testing.T) {
 	need.Long(t)
 	f := startForge(t, rig.Config{Place: rig.OnLoopback, Servers: 1, Nodes: 1})
 	f.Must("console", "unpublish")
-	f.BaseImages("postgres", "redis")
-	retag(f.Test, "library/postgres:15", "postgres:17")
-	retag(f.Test, "library/redis:7", "redis:7.2")
+	f.DefaultDatabases()
 	n := newcomer{clone: f.newRepository("guests")}
 	must(t, os.Remove(filepath.Join(n.dir, "slipway.yml")))
 	n.change("Open the house", "open")

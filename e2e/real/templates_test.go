@@ -3,11 +3,7 @@ package real
 import (
 	"encoding/json"
 	"fmt"
-	"net/http/cgi"
-	"net/http/httptest"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -18,31 +14,11 @@ import (
 	"slipway/e2e/rig"
 )
 
-// ownCatalogues serves the repositories in testdata/catalogues with git, in the place of those that a rack has at first.
-func ownCatalogues(r *rig.Test) {
-	root := r.T.TempDir()
-	must(r.T, os.CopyFS(root, os.DirFS("testdata/catalogues")))
-	git, err := exec.LookPath("git")
-	must(r.T, err)
-	host := httptest.NewServer(&cgi.Handler{Path: git, Args: []string{"http-backend"},
-		Env: []string{"GIT_PROJECT_ROOT=" + root, "GIT_HTTP_EXPORT_ALL=1"}})
-	r.T.Cleanup(host.Close)
-	for name, instead := range map[string]string{"one": "coolify", "two": "dokploy"} {
-		commit := exec.Command("sh", "-c",
-			"git init -q && git add . && git -c user.name=a -c user.email=a@a.test commit -qm a && git rev-parse HEAD")
-		commit.Dir = filepath.Join(root, name)
-		hash, err := commit.Output()
-		must(r.T, err)
-		r.Must("templates", "catalogues", "remove", instead)
-		r.Must("templates", "catalogues", "add", name, host.URL+"/"+name, strings.TrimSpace(string(hash)))
-	}
-}
-
 // installed starts a rack, and returns an app that it does not have yet.
 func installed(t *testing.T, name, service, database string) app {
 	r := rig.Start(t, rig.Config{Place: rig.InOneProcess})
 	r.BaseImages(database)
-	ownCatalogues(r)
+	r.Catalogues("testdata/catalogues")
 	return app{Test: r, visitor: visit(r, service+"."+name), name: name}
 }
 
@@ -101,7 +77,7 @@ func TestWordPressFromATemplate(t *testing.T) {
 	uploaded := uploadMedia(blog, picture)
 
 	const plugin = "var/lib/wordpress/wp-content/mu-plugins/migrate.php"
-	retag(blog.Test, "library/wordpress:6", "wordpress:6", map[string][]byte{plugin: []byte(
+	blog.Retag("library/wordpress:6", "wordpress:6", map[string][]byte{plugin: []byte(
 		`<?php global $wpdb; foreach ($wpdb->tables() as $table) $wpdb->query("DROP TABLE $table");`)})
 	if said, code := blog.Slipway("propose", "update", "-a", blog.name); code == 0 || !strings.Contains(said, "copy of the data") {
 		t.Fatalf("an update that drops tables ends with %d:\n%s", code, said)
@@ -132,7 +108,7 @@ func publishWordPress(r *rig.Test, version string) {
 	builds, err := r.Builds(r.T.Context(), "images")
 	must(r.T, err)
 	image := builds[0].Images["web"]
-	retag(r, image.Repository+"@"+image.Digest, "wordpress:6")
+	r.Retag(image.Repository+"@"+image.Digest, "wordpress:6")
 }
 
 func TestGiteaFromATemplate(t *testing.T) {

@@ -31,7 +31,7 @@ services:
 // notesVersion publishes an app whose page shows a column and a file, and tells the app spy of each visit.
 func notesVersion(r *rig.Test, migration, column string) {
 	r.T.Helper()
-	retag(r, "library/postgres:15", "notes:1", map[string][]byte{
+	r.Retag("library/postgres:15", "notes:1", map[string][]byte{
 		"migrate.sql": []byte("CREATE TABLE IF NOT EXISTS notes (old text); " + migration),
 		"www/cgi-bin/index.cgi": []byte(`#!/bin/sh
 timeout 1 wget -qO /dev/null "http://web.spy:3000/$APP-` + column + `"

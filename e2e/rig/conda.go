@@ -47,12 +47,6 @@ func (r *Test) MySQLImage(version string) {
 // Its tag is their version. files are added to it, by their paths.
 func (r *Test) CondaImage(base, name, version string, files map[string]string, packages ...string) {
 	r.T.Helper()
-	must := func(err error) {
-		r.T.Helper()
-		if err != nil {
-			r.T.Fatal(err)
-		}
-	}
 	run := func(args ...string) {
 		r.T.Helper()
 		if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
@@ -68,30 +62,30 @@ func (r *Test) CondaImage(base, name, version string, files map[string]string, p
 	archive := []string{"tar", "-cf", filepath.Join(dir, "layer"), "--exclude=include", "--exclude=*.a",
 		"-C", "/", prefix[1:]}
 	for path, text := range files {
-		must(os.MkdirAll(filepath.Dir(filepath.Join(dir, path)), 0o755))
-		must(os.WriteFile(filepath.Join(dir, path), []byte(text), 0o755))
+		r.check(os.MkdirAll(filepath.Dir(filepath.Join(dir, path)), 0o755))
+		r.check(os.WriteFile(filepath.Join(dir, path), []byte(text), 0o755))
 		archive = append(archive, "-C", dir, path)
 	}
 	run(archive...)
 	layer, err := tarball.LayerFromFile(filepath.Join(dir, "layer"), tarball.WithCompressionLevel(0))
-	must(err)
+	r.check(err)
 
 	cache := filepath.Join(dir, "cache")
 	unlock, err := programs.Images(cache)
-	must(err)
+	r.check(err)
 	img, _, err := images.Service(base, cache)
 	unlock()
-	must(err)
+	r.check(err)
 	img, err = mutate.AppendLayers(img, layer)
-	must(err)
+	r.check(err)
 	file, err := img.ConfigFile()
-	must(err)
+	r.check(err)
 	img, err = mutate.Config(img, withPrograms(file.Config, name, prefix, version))
-	must(err)
+	r.check(err)
 	target, err := r.Registry()
-	must(err)
+	r.check(err)
 	_, err = images.Push(r.T.Context(), target, "library/"+name+":"+version, img)
-	must(err)
+	r.check(err)
 }
 
 // withPrograms returns the configuration of an image whose programs are those below a prefix.

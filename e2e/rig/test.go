@@ -34,6 +34,13 @@ func (u *User) Await(what string, limit time.Duration, look func() (state string
 	await.For(u.T, what, busy*limit, look)
 }
 
+func (u *User) check(err error) {
+	u.T.Helper()
+	if err != nil {
+		u.T.Fatal(err)
+	}
+}
+
 // Verdict returns what the console says of a rack that is well. The disk of this machine may be filling, which no test
 // can help.
 func (u *User) Verdict() string {
