@@ -60,6 +60,12 @@ func (p *pass) wasPrimary(s *api.Standby) bool {
 // knowsNewer reports whether the state names a standby with newer data than the primary.
 func (p *pass) knowsNewer() bool { return p.v.KeepsNewest(p.r) != nil }
 
+// heldBack reports whether the primary, which runs, has no clients and must get none: they would find old data.
+func (p *pass) heldBack() bool {
+	primary, _ := p.lead()
+	return primary.Held && (p.knowsNewer() || p.x.Has(api.ReasonRolesForgotten))
+}
+
 // recall records which standby has the newest data, and that the primary may have been replaced.
 func (p *pass) recall() state.Command {
 	noted := p.r.Newest()

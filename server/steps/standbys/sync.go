@@ -49,11 +49,7 @@ func (p *pass) deaf(s *api.Standby) bool {
 
 // confirm ends a change of roles, when each standby for which the primary waits has all that came before.
 func (p *pass) confirm() state.Command {
-	if p.x.Confirmed == p.x.Revision || p.marked != p.x.Revision || !p.fresh() {
-		return nil
-	}
-	primary, _ := p.lead()
-	if primary.Held && (p.knowsNewer() || p.x.Has(api.ReasonRolesForgotten)) { // clients would find old data
+	if p.x.Confirmed == p.x.Revision || p.marked != p.x.Revision || !p.fresh() || p.heldBack() {
 		return nil
 	}
 	for _, number := range p.sync() {
@@ -80,6 +76,7 @@ func (p *pass) leave() state.Command {
 		case !known:
 			reason = "its node was removed"
 		case p.wasPrimary(&s) && !p.overtaken(p.timelineOf(&s)):
+		case p.heldBack(): // no commit waits, and adopt needs to know that the primary has made none alone
 		case n.Status == api.NodeDown && poll.sent.After(n.Since):
 			reason = "its node is down"
 		case poll.sent.Sub(p.progressOf(s.Number, p.in.Now).moved) >= stallMax:
