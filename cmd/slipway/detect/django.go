@@ -213,8 +213,15 @@ SECURE_PROXY_SSL_HEADER = ("HTTP_X_FORWARDED_PROTO", "https")
 DATABASES = {**globals().get("DATABASES", {}), "default": ` + database + `}
 STATIC_ROOT = "/static"
 ` + when(!strings.Contains(text, "WhiteNoiseMiddleware"), middleware+` = ["whitenoise.middleware.WhiteNoiseMiddleware", *`+middleware+"]\n") +
+		when(p.list.has("channels-redis"), channelLayers) +
 		p.djangoMedia() + "EOF\nENV DJANGO_SETTINGS_MODULE=rack_settings\n"
 }
+
+// channelLayers leads Channels to the Redis of the app. Its tutorial has a fixed address. A build has no Redis.
+const channelLayers = `for layer in globals().get("CHANNEL_LAYERS", {}).values():
+    if layer["BACKEND"].startswith("channels_redis") and "REDIS_URL" in os.environ:
+        layer["CONFIG"] = {**layer.get("CONFIG", {}), "hosts": [os.environ["REDIS_URL"]]}
+`
 
 // djangoMedia keeps uploads in their volume. Who may see them is for the app to say: they are served if its URLs do
 // that for developers, with a helper that does nothing without DEBUG.
