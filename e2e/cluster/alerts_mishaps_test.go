@@ -43,7 +43,7 @@ func mishaps() []story {
 		{"data", 1, nil, []mishap{
 			{api.TroubleStandby, (*watched).tooFewNodes}, {api.TroubleArchive, (*watched).unreadableFile},
 			{api.TroubleBackup, (*watched).brokenTable}, {api.TroubleVolume, (*watched).missingVolume},
-			{api.TroubleDatabase, (*watched).databaseWithoutANode},
+			{api.TroubleDatabase, (*watched).brokenSettings},
 		}},
 		{"habits", 1, nil, []mishap{
 			{api.TroubleOperation, (*watched).heldRestore}, {api.TroubleConnections, (*watched).fullCache},
@@ -96,7 +96,10 @@ func (r *watched) brokenTimer() func() {
 func (r *watched) brokenJob() func() {
 	r.app("batch", "jobs:\n  work: {service: web, command: [read, /missing]}\n")
 	r.Slipway("jobs", "run", "work", "-a", "batch")
-	return func() { r.Must("jobs", "run", r.Source("work", ""), "-a", "batch", "--", "exit", "0") }
+	return func() {
+		r.app("batch", "jobs:\n  work: {service: web, command: [exit, '0']}\n")
+		r.Must("jobs", "run", "work", "-a", "batch")
+	}
 }
 
 func (r *watched) sickService() func() {
@@ -299,11 +302,20 @@ func (r *watched) missingVolume() func() {
 	return func() { r.must(os.Rename(dir+".away", dir)) }
 }
 
-func (r *watched) databaseWithoutANode() func() {
-	node := string(r.theNode().ID)
-	r.Must("nodes", "cordon", node)
+func (r *watched) brokenSettings() func() {
+	var file string
+	r.must(filepath.WalkDir(r.Nodes()[0].Data, func(path string, _ os.DirEntry, _ error) error {
+		if strings.Contains(path, "/volumes/stopped/") && filepath.Base(path) == "postgresql.conf" {
+			file = path
+			return filepath.SkipAll
+		}
+		return nil
+	}))
+	settings, err := os.ReadFile(file)
+	r.must(err)
+	r.must(os.WriteFile(file, []byte("no setting\n"), 0))
 	r.stop("stopped")
-	return func() { r.Must("nodes", "uncordon", node) }
+	return func() { r.must(os.WriteFile(file, settings, 0)) }
 }
 
 // heldRestore waits for a one-off that has the volume.
