@@ -135,7 +135,7 @@ func TestEncryption(t *testing.T) {
 
 	hidden.Kill()
 	run(t, hidden, hidden.Bin()+"/slipwayd down --containerd own --dir "+hidden.Data)
-	left := run(t, hidden, "ip link", "ip rule", "find /run -name slx*")
+	left := run(t, hidden, "ip link", "ip rule", "find /run -xdev -name slx*")
 	if pids := wireGuardGo(t, hidden); strings.Contains(left, "slx") || len(pids) > 0 {
 		t.Errorf("slipwayd down leaves the processes %v, and:\n%s", pids, left)
 	}
