@@ -21,7 +21,7 @@ func typeStartPages(t *testing.T, r *rig.Test) {
 		rest      func(*reader.Reader, *reader.Page) (out, want string)
 	}{
 		{"rails.md", "sidekiq", restOfRails},
-		{"django.md", "celery", restOfDjango},
+		{"django.md", "pages/django", restOfDjango},
 		{"nextjs.md", "nextdb", restOfNext},
 		{"laravel.md", "pages/laravel", restOfLaravel},
 	} {
@@ -75,7 +75,7 @@ func restOfDjango(user *reader.Reader, page *reader.Page) (out, want string) {
 	page.Through("createsuperuser",
 		reader.Answer{Prompt: "Username", Line: "boss"}, reader.Answer{Prompt: "Email", Line: "boss@example.com"},
 		reader.Answer{Prompt: "Password:", Line: password}, reader.Answer{Prompt: "(again)", Line: password})
-	const ask = "from people.models import Person; print(Person.objects.get(is_superuser=True).email); exit()"
+	const ask = "from django.contrib.auth.models import User; print(User.objects.get(is_superuser=True).email); exit()"
 	return user.Type(page.Mentioned("slipway run web -- python manage.py shell"), reader.Answer{Prompt: ">>> ", Line: ask}),
 		"boss@example.com"
 }
