@@ -158,3 +158,27 @@ func TestAPromotionForgetsNothing(t *testing.T) {
 		t.Errorf("after a failover, %s", f.Cause)
 	}
 }
+
+// TestTheNewestPrimaryComesBackLate: the old one has restarted, and has had no clients since. So nothing is lost by the
+// adoption, however long no standby has followed it.
+func TestTheNewestPrimaryComesBackLate(t *testing.T) {
+	r := newRestored(t)
+	first, _ := r.View().Process("p1")
+	healthy := first.Observed
+	r.report(1, api.ProcessStatus{State: api.StateExited, Finished: noon})
+	r.must(state.ApplyPlan{Place: []api.Group{{Key: key, Release: "R1", Copies: []api.Copy{{ID: "p4", Slot: 1, Node: "n1"}}}}},
+		state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"p4": healthy}))
+	answers := map[api.ProcessID]Answer{
+		"p4": {Obeys: true, Timeline: 1},
+		"p3": {Problem: "newer roles", Newer: 99, Timeline: 2},
+	}
+	r.run(answers)
+	if old, _ := r.View().Process("p4"); !old.Held {
+		t.Error("the old primary has clients")
+	}
+	answers["p2"] = Answer{Problem: "a primary", WasPrimary: true, Timeline: 2}
+	r.run(answers)
+	if got := r.record().Current.Number; got != 2 {
+		t.Errorf("copy %d is the primary, want 2: %+v", got, r.record().Replication)
+	}
+}
