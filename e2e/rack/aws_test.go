@@ -17,6 +17,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
 	"slipway/e2e/awsfake"
 	"slipway/e2e/need"
 	"slipway/e2e/programs"
@@ -126,7 +127,11 @@ func (a *atAWS) run(i awsfake.Instance) (host string, port int) {
 	case i.Password != "":
 		script = "redis-cli -e --tls --insecure CONFIG SET requirepass " + i.Password
 	}
-	out, err := a.CLI(a.T.Context(), "exec", service, "-a", "region", "--", "sh", "-c", script).CombinedOutput()
+	cmd := a.CLI(a.T.Context(), "exec", service, "-a", "region", "--", "sh", "-c", script)
+	out, err := cmd.CombinedOutput()
+	if cmd.ProcessState.ExitCode() == shell.ExitUnavailable { // the server has restarted, and the node has yet to find it
+		return "", 0
+	}
 	if err != nil {
 		a.T.Errorf("%s does not run: %v\n%s", i.ID, err, out)
 	}
