@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 )
 
 // Images makes link lead to a directory with the layers of base images, which all tests of this user share. Until the
@@ -38,13 +37,5 @@ func Images(link string) (unlock func(), err error) {
 	if err := os.Symlink(dir, link); err != nil && !errors.Is(err, fs.ErrExist) { // from an earlier call
 		return nil, err
 	}
-	lock, err := os.Open(dir)
-	if err != nil {
-		return nil, err
-	}
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
-		lock.Close()
-		return nil, fmt.Errorf("lock %s: %w", dir, err)
-	}
-	return func() { lock.Close() }, nil
+	return lock(dir)
 }

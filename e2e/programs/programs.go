@@ -43,15 +43,25 @@ var current = sync.OnceValues(func() (string, error) {
 
 // buildLocked is Build, when no other process builds into the directory.
 func buildLocked(dir string, packages ...string) error {
-	lock, err := os.Open(dir)
+	unlock, err := lock(dir)
 	if err != nil {
 		return err
 	}
-	defer lock.Close()
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
-		return fmt.Errorf("lock %s: %w", dir, err)
-	}
+	defer unlock()
 	return Build(dir, packages...)
+}
+
+// lock waits until no other test has a directory.
+func lock(dir string) (unlock func(), err error) {
+	f, err := os.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX); err != nil {
+		f.Close()
+		return nil, fmt.Errorf("lock %s: %w", dir, err)
+	}
+	return func() { f.Close() }, nil
 }
 
 // Box builds slipbox beside the other programs, and returns its path. It takes long to compile, so only the tests of

@@ -2,9 +2,7 @@ package programs
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -69,13 +67,18 @@ func (r Release) Programs(t testing.TB) (dir string) {
 	}
 	shared := filepath.Join(root, "bin", "released")
 	dir = filepath.Join(shared, r.Version)
+	if err := os.MkdirAll(shared, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	unlock, err := lock(shared) // releases share libraries, which builds at the same time would each compile
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unlock()
 	if _, err := os.Stat(dir); err == nil {
 		return dir
 	}
 	tree := r.Tree(t)
-	if err := os.MkdirAll(shared, 0o755); err != nil {
-		t.Fatal(err)
-	}
 	part, err := os.MkdirTemp(shared, "*.part")
 	if err != nil {
 		t.Fatal(err)
@@ -86,7 +89,7 @@ func (r Release) Programs(t testing.TB) (dir string) {
 	if err == nil {
 		err = os.Rename(part, dir)
 	}
-	if err != nil && !errors.Is(err, fs.ErrExist) { // another package has built them
+	if err != nil {
 		t.Fatal(err)
 	}
 	return dir
