@@ -85,7 +85,7 @@ func (a *atAWS) movesDatabases() {
 	a.Must("resources", "delete", "resource-stock", "--yes", "-a", "books")
 	move("stock", "rack", "mariadb", "3")
 	stock("INSERT INTO books VALUES ('Emma'); SELECT * FROM titles; CALL seven(); SELECT @@character_set_database", `Über a\nb SANDITON EMMA 7 latin1`)
-	contains(t, "the host", a.Must("exec", "store", "-a", "books", "--", "printenv", "STOCK_HOST"), "resource-stock")
+	contains(t, "the host", a.Must("exec", "store", "-a", "books", "--", "sh", "-c", "echo $STOCK_HOST"), "resource-stock")
 	if said, code := deploy("rds-postgres", "mariadb"); code != 0 {
 		t.Errorf("with the new manifest: exit code %d\n%s", code, said)
 	}
