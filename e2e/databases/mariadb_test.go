@@ -3,8 +3,10 @@ package databases
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"slipway/api"
+	"slipway/e2e/await"
 	"slipway/e2e/need"
 )
 
@@ -160,4 +162,23 @@ func TestMariaDBKilledImport(t *testing.T) {
 	killed("DELETE FROM kept; CREATE TABLE half (n int);")
 	s.must(s.tools.Import, s.must("cat /var/lib/mysql/slipway-before-*.sql", ""))
 	s.answers("SELECT n FROM kept; SHOW TABLES; SELECT id FROM app_queue.jobs", "1\nkept\n7")
+}
+
+// TestMariaDBBackupWaitsForAConnection: it fails while even that of root stays taken, and is whole if one becomes free.
+func TestMariaDBBackupWaitsForAConnection(t *testing.T) {
+	need.Time(t)
+	t.Parallel()
+	s := start(t, "mariadb")
+	s.must(s.tools.Console, store+"SET GLOBAL max_connections = 10")
+	const input = "{ echo 'SELECT 1;'; until test -e /tmp/free; do sleep 0.5; done; }"
+	for range 11 {
+		s.must("{ "+input+" | ("+s.tools.Console+" -Nn); } >>/tmp/held 2>&1 &", "")
+	}
+	await.For(t, "all connections taken", time.Minute, func() (string, bool) {
+		out := s.must("cat /tmp/held", "")
+		return out, out == strings.Repeat("1\n", 11)
+	})
+	s.fails(s.tools.Backup, "", "Too many connections")
+	dump := s.must("(sleep 2; : >/tmp/free) &\n"+s.tools.Backup, "")
+	s.mustRestore(dump).hasStore(false)
 }

@@ -1,4 +1,22 @@
-ask() { "$client" $as --default-character-set=utf8mb4 --max-allowed-packet=1G -N -B -r "$@"; }
+# patiently runs a client again for 10 seconds while its connection is refused with code 1040. A full server has one
+# connection left for root, and each client of the app holds that while it is being refused.
+patiently() (
+	refused='^ERROR (1040 [^ ]*:|2002 [^ ]*: .* 1040 - )|Got error: (1040:|2002: .* 1040 - )'
+	tries=50
+	while :; do
+		{ said=$("$@" 2>&1 >&3); } 3>&1
+		code=$?
+		tries=$((tries - 1))
+		test $code != 0 && test $tries != 0 && printf '%s\n' "$said" | grep -qE "$refused" || break
+		sleep 0.2
+	done
+	test -z "$said" || printf '%s\n' "$said" >&2
+	exit $code
+)
+
+# ask_once is for the SQL of users. Its errors quote it, so they could look like a refusal.
+ask_once() { "$client" $as --default-character-set=utf8mb4 --max-allowed-packet=1G -N -B -r "$@"; }
+ask() { patiently ask_once "$@"; }
 literal() { printf "'%s'" "$(printf %s "$1" | sed "s/['\\\\]/&&/g")"; }
 quoted() { printf '`%s`' "$(printf %s "$1" | sed 's/`/``/g')"; }
 everything="--single-transaction --quick --routines --events --triggers --hex-blob --max-allowed-packet=1G $no_rows"
@@ -62,9 +80,9 @@ END
 	mark contents
 	if test $# = 1; then
 		ask -e "SELECT CONCAT('ALTER DATABASE CHARACTER SET ', @@character_set_database, ' COLLATE ', @@collation_database, ';')" "$db" &&
-			"$dump" $as $more $everything -- "$db"
+			patiently "$dump" $as $more $everything -- "$db"
 	else
-		"$dump" $as $more $everything --databases -- "$@"
+		patiently "$dump" $as $more $everything --databases -- "$@"
 	fi || fail 'the databases cannot be dumped'
 	mark grants
 	grants || fail 'the grants cannot be dumped'

@@ -5,7 +5,7 @@ load() {
 	into=$1
 	shift
 	said=$({ "$@" && printf '\n;\nDELIMITER ;\nSELECT "slipway: loaded";\n' | tr '"' "'"; } |
-		{ ask --comments "$into" 2>&1; echo "$?"; } | tail -n 8 | cut -c 1-400)
+		{ ask_once --comments "$into" 2>&1; echo "$?"; } | tail -n 8 | cut -c 1-400)
 	case $said in *'slipway: loaded
 0') return 0 ;; esac
 	said=$(printf '%s\n' "$said" | sed -n '/^ERROR/,$p' | sed '$d')
@@ -104,7 +104,7 @@ added() { databases >"$work/now" && { grep -vxF -f "$work/had" "$work/now" || te
 back() {
 	failure=$?
 	if test -n "$RESOURCE_HOST"; then
-		ask <"$before" || fail 'the data of before cannot be loaded again; restore the database where it runs'
+		ask_once <"$before" || fail 'the data of before cannot be loaded again; restore the database where it runs'
 	else
 		{ test -z "$key" || load mysql clear; } && new=$(added) &&
 			printf '%s\n' "$new" | sed '/^$/d; s/`/``/g; s/.*/DROP DATABASE `&`;/' | ask && f=$before && index && put_server ||
