@@ -135,6 +135,9 @@ func slip(ts *testscript.TestScript, neg bool, args []string) {
 	if got := runSlipway(ts, args[1:]); got != want {
 		ts.Fatalf("exit code %d, want %d", got, want)
 	}
+	for _, file := range []string{"out", "err"} {
+		ts.Check(os.WriteFile(ts.MkAbs(file), []byte(namedOutput(ts, "std"+file)), 0o600))
+	}
 }
 
 // document runs slipway with --json and checks its exit code, and that it printed one document
@@ -174,11 +177,12 @@ func until(ts *testscript.TestScript, neg bool, args []string) {
 	poll(ts, args[1:], args[0], pattern.MatchString)
 }
 
-// poll runs slipway until its output is as wanted.
+// poll runs slipway until its output is as wanted. It writes no file, because a command in the background may be
+// packing the directory.
 func poll(ts *testscript.TestScript, args []string, want string, wanted func(string) bool) {
 	state, ok := await.Until(20*time.Second, func() (string, bool) {
 		code := runSlipway(ts, args)
-		got := ts.ReadFile("out")
+		got := namedOutput(ts, "stdout")
 		return fmt.Sprintf("exit code %d and\n%s", code, got), code == 0 && wanted(got)
 	})
 	if !ok {
@@ -186,8 +190,7 @@ func poll(ts *testscript.TestScript, args []string, want string, wanted func(str
 	}
 }
 
-// runSlipway runs slipway, keeps what it printed in the files out and err, and returns its exit
-// code.
+// runSlipway runs slipway and returns its exit code.
 func runSlipway(ts *testscript.TestScript, args []string) int {
 	n := ts.Value(namesKey{}).(*names)
 	words := make([]string, 0, len(args))
@@ -201,14 +204,13 @@ func runSlipway(ts *testscript.TestScript, args []string) int {
 	} else {
 		ts.Check(err)
 	}
-	for file, stream := range map[string]string{"out": "stdout", "err": "stderr"} {
-		ts.Check(os.WriteFile(ts.MkAbs(file), []byte(ts.ReadFile(stream)), 0o600))
-	}
-	for _, file := range []string{"out", "err"} {
-		text := n.replace(ts.ReadFile(file), ts.Getenv("ADDR"), ts.MkAbs("."))
-		ts.Check(os.WriteFile(ts.MkAbs(file), []byte(text), 0o600))
-	}
 	return code
+}
+
+// namedOutput returns the stdout or stderr of the last command, with IDs and times replaced by names.
+func namedOutput(ts *testscript.TestScript, stream string) string {
+	n := ts.Value(namesKey{}).(*names)
+	return n.replace(ts.ReadFile(stream), ts.Getenv("ADDR"), ts.MkAbs("."))
 }
 
 // names gives IDs names that are the same in every run, in the order in which they appear.
