@@ -83,17 +83,29 @@ type Ailment struct {
 	State, Cause string
 }
 
-// AilmentOf returns what keeps a database from taking writes while its process runs; nil if nothing is known.
+// AilmentOf returns what keeps a database from taking writes while its process runs; nil if nothing is known. A
+// sickness lasts until clients reach the next primary.
 func (v *View) AilmentOf(r *api.VolumeRecord) *Ailment {
 	x := r.Replication
 	switch n, known := v.Node(r.Current.Node); {
-	case !known || n.Status != api.NodeReady || v.Leading(r) == nil:
+	case !known || n.Status != api.NodeReady:
+	case r.Switching() && (x.Switch.Sick || x.Sick != nil):
+		return &Ailment{"sick", "a standby takes over from the sick primary on node " + n.Name}
+	case v.Leading(r) == nil:
 	case x != nil && x.Sick != nil:
 		return &Ailment{"sick", "on node " + n.Name + ", " + x.Sick.Problem}
 	case n.Disk != nil && !n.Disk.Stalled.IsZero():
 		return &Ailment{"sick", "the disk of node " + n.Name + " is stalled"}
 	case x != nil && x.Refusing:
 		return &Ailment{"refusing", "it is strict, and no standby acknowledges its commits"}
+	case x != nil && x.Relapses > 0 && v.justPromoted(r):
+		return &Ailment{"sick", "the new primary on node " + n.Name + " takes no clients yet"}
 	}
 	return nil
+}
+
+// justPromoted reports whether the process of the primary was a standby, and waits for its role to be confirmed.
+func (v *View) justPromoted(r *api.VolumeRecord) bool {
+	p := v.Leading(r)
+	return p != nil && p.Held && p.Created.Before(r.Current.Since)
 }

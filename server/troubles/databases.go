@@ -40,6 +40,8 @@ func (s *search) ailing(r *api.VolumeRecord, ailment *state.Ailment) {
 	}
 	n, _ := s.v.Node(r.Current.Node) // an ailment has one
 	switch x := r.Replication; {
+	case r.Switching() && x.Sick != nil: // no advice: a failover that is forced now may lose commits
+		t.Since = x.Sick.Since
 	case x != nil && x.Sick != nil:
 		t.Since, t.Evidence = x.Sick.Since, append(t.Evidence, s.v.WhyUnsafe(r), x.Sick.Withheld)
 		if x.Sick.Withheld != "" && s.v.WhyUnsafe(r) == "" {

@@ -66,3 +66,25 @@ func TestAnAdminReplacesASickPrimary(t *testing.T) {
 		t.Errorf("the switch is %+v", s)
 	}
 }
+
+// TestADatabaseAilsUntilItsNewPrimaryServes: the beginning of a failover is not the end of the outage.
+func TestADatabaseAilsUntilItsNewPrimaryServes(t *testing.T) {
+	r := newRestored(t)
+	ails := func(when string, want bool) {
+		t.Helper()
+		if got := r.View().AilmentOf(r.record()); (got != nil) != want {
+			t.Errorf("%s, the ailment is %+v", when, got)
+		}
+	}
+	r.examined(Answer{Problem: "no answer"}, Answer{Fault: Silent})
+	ails("during the failover", true)
+	r.must(state.PromoteStandby{Database: r.database(), Standby: 2, Fenced: []int32{2, 3}})
+	ails("before clients reach the new primary", true)
+	r.must(state.ConfirmStandbys{Database: r.database()})
+	ails("after the failover", false)
+
+	r.must(state.BeginSwitch{Database: r.database(), To: 3, Reason: "the service was restarted"})
+	ails("during a planned switch", false)
+	r.must(state.PromoteStandby{Database: r.database(), Standby: 3, Fenced: []int32{3}})
+	ails("at the end of a planned switch", false)
+}
