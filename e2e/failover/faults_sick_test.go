@@ -87,9 +87,10 @@ func (s *scene) replacedFor(cause string) {
 	s.mentions(s.Must("events", "--last", "60", "-a", app), cause)
 }
 
-// rested begins the count of relapses anew, if the rack would keep the next sick primary.
+// rested makes a planned switch if the rack would keep the next sick primary: after two relapses, or after a switch
+// that it has given up.
 func (s *scene) rested() {
-	if s.before.Replication.Relapses >= 2 {
+	if x := s.before.Replication; x.Relapses >= 2 || !x.Aborted.IsZero() {
 		s.restart(s.before)
 		next := s.scene(s.Int())
 		s.before, s.primary, s.standbys = next.before, next.primary, next.standbys
