@@ -150,19 +150,23 @@ func TestASwitchSaysWhatItLoses(t *testing.T) {
 	}
 }
 
-// TestALogicalSlotSurvives two planned switches and a failover: pg_recvlogical gets every change.
+// TestALogicalSlotSurvives two planned switches and a failover: pg_recvlogical gets every change. Some transaction is
+// open at all times, which delays the creation of a slot.
 func TestALogicalSlotSurvives(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
 	r := startWith(t, "18", threeNodes, "mem: 192, durable: true, settings: wal_level=logical")
 	s := r.scene(0)
+	reader := r.writerOn(s.standbys[0].Name())
+	background := func(script string) {
+		cmd := r.CLI(t.Context(), "exec", reader, "-a", app, "--", "sh", "-c", script)
+		r.check(cmd.Start())
+		go func() { _ = cmd.Wait() }() // it ends with the test
+	}
+	background(`for n in $(seq 1800); do psql "$DATABASE_URL" -c 'SELECT txid_current(), pg_sleep(2)' & sleep 1; done`)
 	r.query("SELECT pg_create_logical_replication_slot('cdc', 'test_decoding')")
 	since := time.Now()
-	reader := r.writerOn(s.standbys[0].Name())
-	receiver := r.CLI(t.Context(), "exec", reader, "-a", app, "--", "sh", "-c",
-		`pg_recvlogical -d "$DATABASE_URL" --slot cdc --start -f /tmp/changes -s 1 -F 1`)
-	r.check(receiver.Start())
-	go func() { _ = receiver.Wait() }() // it ends with the test
+	background(`pg_recvlogical -d "$DATABASE_URL" --slot cdc --start -f /tmp/changes -s 1 -F 1`)
 	received := func(when string) {
 		r.writes()
 		var want []ack
@@ -187,6 +191,11 @@ func TestALogicalSlotSurvives(t *testing.T) {
 		out, _ := r.Slipway("resources", "move", "database", "-a", app, "--node", v.Standbys[0].NodeName)
 		return out, !strings.Contains(out, "cdc")
 	})
+	logs := r.Must("logs", "resource-database", "-a", app, "--since", "0", "--no-follow")
+	r.mentions(logs, "logical decoding found initial consistent point")
+	if strings.Contains(logs, "statement timeout") {
+		t.Error("a standby has given up the creation of its copy of the slot")
+	}
 	r.check(syscall.Kill(r.postmaster(r.node(v.Current.NodeName)), syscall.SIGKILL))
 	r.says("events --last 50", "failover.done")
 	received("after a failover")

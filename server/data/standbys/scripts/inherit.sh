@@ -19,9 +19,12 @@ copy_slot() {
 		forget_slot "$1" && mkdir -p "$marks" && own "$marks" && put "$marks/$1" </dev/null &&
 			create=$(PGDATABASE=postgres there -c "SELECT format('SELECT pg_create_logical_replication_slot(%L, %L, false, %L)
 				WHERE pg_is_in_recovery()', slot_name, plugin, two_phase) $it") || return
-		# The new slot waits for such a record.
-		{ sleep 0.5; PGDATABASE=postgres there -c 'SELECT pg_log_standby_snapshot()'; } >/dev/null &
-		sql -c "SET statement_timeout = '20s'" -c "$create" >/dev/null
+		sql -c "SET statement_timeout = '20s'" -c "$create" >/dev/null &
+		# The new slot waits for such a record, and for three or more while transactions are open. The primary itself
+		# writes only one in 15 seconds.
+		while sleep 0.5 && kill -0 $! 2>/dev/null; do
+			PGDATABASE=postgres there -c 'SELECT pg_log_standby_snapshot()' >/dev/null || break
+		done
 		wait
 	fi
 	ready=$(sql -c "SELECT pg_replication_slot_advance(slot_name, '$2') $it AND confirmed_flush_lsn < '$2' AND pg_is_in_recovery()" \
