@@ -88,3 +88,25 @@ func TestADatabaseAilsUntilItsNewPrimaryServes(t *testing.T) {
 	r.must(state.PromoteStandby{Database: r.database(), Standby: 3, Fenced: []int32{3}})
 	ails("at the end of a planned switch", false)
 }
+
+// TestASickPrimaryStaysAfterASwitchWasGivenUp for five minutes, and the rack says why.
+func TestASickPrimaryStaysAfterASwitchWasGivenUp(t *testing.T) {
+	r := newRestored(t)
+	first, _ := r.View().Process("p1")
+	r.must(state.BeginSwitch{Database: r.database(), To: 2, Reason: "the service was restarted"})
+	r.report(1, api.ProcessStatus{State: api.StateExited})
+	r.must(state.AbortSwitch{Database: r.database(), Reason: "a standby is away"},
+		state.ApplyPlan{Place: []api.Group{{Key: key, Release: "R1", Copies: []api.Copy{{ID: "p4", Slot: 1, Node: "n1"}}}}},
+		state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"p4": first.Observed}))
+	r.must(state.ConfirmStandbys{Database: r.database()})
+
+	write, finding := Answer{Problem: "no answer"}, Answer{Fault: Silent}
+	for minute := range 5 {
+		if x := r.examined(write, finding); x.Switch != nil || x.Sick == nil || !strings.Contains(x.Sick.Withheld, "given up") {
+			t.Fatalf("in minute %d, the switch is %+v, and the sickness %+v", minute+1, x.Switch, x.Sick)
+		}
+	}
+	if x := r.examined(write, finding); x.Switch == nil {
+		t.Errorf("it is not replaced after five minutes: %+v", x.Sick)
+	}
+}
