@@ -8,6 +8,7 @@ import (
 	"slipway/api"
 	"slipway/raftstore/state"
 	"slipway/server/steps"
+	"slipway/server/troubles"
 )
 
 // examined takes steps for a minute, or until a switch begins. The primary answers polls. Its writes and what its
@@ -108,5 +109,29 @@ func TestASickPrimaryStaysAfterASwitchWasGivenUp(t *testing.T) {
 	}
 	if x := r.examined(write, finding); x.Switch == nil {
 		t.Errorf("it is not replaced after five minutes: %+v", x.Sick)
+	}
+}
+
+// TestForceIsAdvisedOnlyBeforeTheFailover: the same command may lose commits once a standby takes over.
+func TestForceIsAdvisedOnlyBeforeTheFailover(t *testing.T) {
+	r := newRestored(t)
+	r.must(state.UpdateDeployment{Deployment: api.Deployment{ID: "D1", Status: api.DeploySucceeded}})
+	advice := func() string {
+		t.Helper()
+		for _, found := range troubles.Find(r.View(), troubles.Input{Now: r.now}) {
+			if found.Kind == api.TroubleDatabase && found.State == "sick" {
+				return found.Advice
+			}
+		}
+		t.Fatal("no trouble says that the database is sick")
+		return ""
+	}
+	r.examined(Answer{Problem: "no answer"}, Answer{Fault: Silent, Busy: true})
+	if got := advice(); !strings.Contains(got, "--force") {
+		t.Errorf("before the failover, the advice is %q", got)
+	}
+	r.must(state.ForceFailover{Database: r.database()})
+	if got := advice(); got != "" {
+		t.Errorf("during the failover, the advice is %q", got)
 	}
 }
