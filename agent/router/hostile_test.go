@@ -222,20 +222,24 @@ func TestSlowHeads(t *testing.T) { // not parallel, because it measures memory
 // TestManyClients opens more connections than the router accepts. The others wait until the first ones time out.
 func TestManyClients(t *testing.T) {
 	t.Parallel()
-	g := newRig(t, strict, func(c *Config) { c.bounds.clients = 20 })
-	g.apply(routeTo(backend(t, mirror)))
-	for range 60 {
-		c, err := net.Dial("tcp", g.router.HTTPAddr())
-		if err != nil {
-			t.Fatal(err)
+	crowded := func(timeout time.Duration) *rig {
+		g := newRig(t, func(c *Config) { c.bounds.clients, c.bounds.headerRead = 20, timeout })
+		g.apply(routeTo(backend(t, mirror)))
+		for range 60 {
+			c, err := net.Dial("tcp", g.router.HTTPAddr())
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { c.Close() })
 		}
-		defer c.Close()
+		return g
 	}
+	g := crowded(time.Hour) // it stays full, however slowly the clients arrive
 	eventually(t, "a full router", func() (bool, string) { n := g.router.clients.Open(); return n >= 19, fmt.Sprint(n) })
 	if n := g.router.clients.Open(); n > 20 {
 		t.Errorf("%d connections are open, the bound is 20", n)
 	}
-	if resp, _ := g.get("/"); resp.StatusCode != 200 {
+	if resp, _ := crowded(300 * time.Millisecond).get("/"); resp.StatusCode != 200 {
 		t.Errorf("behind 60 others: %s", resp.Status)
 	}
 }
