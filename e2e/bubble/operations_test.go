@@ -208,6 +208,23 @@ func TestWhoWaitsSaysForWhat(t *testing.T) {
 	})
 }
 
+// TestAMoveIsRefusedDuringARestore, which would replace the data that it copies. The advice of the refusal works.
+func TestAMoveIsRefusedDuringARestore(t *testing.T) {
+	withLedger(t, 1, func(s *ledgerApp) {
+		s.open("refused", false, api.OpRestore)
+		oneOff := s.hold("shop") // the restore lasts as long as it does
+		s.must(s.restore(false, false))
+		watch := "slipway operations watch " + string(s.waiting(api.OpRestore).ID)
+		_, err := s.MoveVolume(s.ctx, "shop", s.data("shop", false).ID, "")
+		if api.ReasonOf(err) != api.ReasonBusy || !strings.Contains(err.Error(), watch) {
+			s.t.Fatalf("a move during the restore: %v", err)
+		}
+		s.types(fmt.Sprintf("slipway ps stop %s -a shop", oneOff))
+		s.types(watch)
+		s.types("slipway volumes move uploads -y -a shop", "paused for")
+	})
+}
+
 // TestMovesThatWaitHoldUpNoOther: the rack copies for two moves at a time.
 func TestMovesThatWaitHoldUpNoOther(t *testing.T) {
 	withLedger(t, 1, func(s *ledgerApp) {
