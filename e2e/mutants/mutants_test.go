@@ -1,6 +1,7 @@
 package mutants
 
 import (
+	"bufio"
 	"context"
 	"flag"
 	"fmt"
@@ -63,15 +64,53 @@ func TestMutants(t *testing.T) {
 func (f Finder) run(t *testing.T, root, program string, bug int) (out string, failed bool) {
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, program, "-test.short", "-test.failfast", "-test.parallel=1", "-test.run=^"+f.Test+"$")
+	cmd := exec.CommandContext(ctx, program, "-test.short", "-test.v=test2json", "-test.parallel=1", "-test.run=^"+f.Test+"$")
 	cmd.Dir = filepath.Join(root, f.Package)
 	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%d", bugVariable, bug), need.LongVariable+"=",
-		"RAPID_SEED=1", "RAPID_SHRINKTIME=1ms", "RAPID_NOFAILFILE=true")
-	b, err := cmd.CombinedOutput()
+		"RAPID_SEED=1", "RAPID_SHRINKTIME=1ms", "RAPID_NOFAILFILE=true", "TMPDIR="+scratch(t))
+	out, failed, err := untilFailure(cmd)
+	if err != nil {
+		t.Fatal(err)
+	}
 	if ctx.Err() != nil {
 		t.Fatalf("%s %s does not end", f.Package, f.Test)
 	}
-	return string(b), err != nil
+	return out, failed
+}
+
+// scratch returns a directory for what a killed test leaves. That of t.TempDir is too long for the paths of sockets.
+func scratch(t *testing.T) string {
+	dir, err := os.MkdirTemp("", "slm")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	return dir
+}
+
+// untilFailure runs a test program, and kills it when it reports a failure in the format of -test.v=test2json. With
+// -test.failfast, all parallel subtests would still run.
+func untilFailure(cmd *exec.Cmd) (out string, failed bool, err error) {
+	pipe, err := cmd.StdoutPipe()
+	if err != nil {
+		return "", false, err
+	}
+	cmd.Stderr = cmd.Stdout
+	if err := cmd.Start(); err != nil {
+		return "", false, err
+	}
+	var all strings.Builder
+	for lines := bufio.NewReader(pipe); ; {
+		line, err := lines.ReadString('\n')
+		line, marked := strings.CutPrefix(line, "\x16")
+		all.WriteString(line)
+		if marked && strings.HasPrefix(line, "--- FAIL") {
+			_ = cmd.Process.Kill() // it may have ended
+		}
+		if err != nil {
+			return all.String(), cmd.Wait() != nil, nil
+		}
+	}
 }
 
 // TestTableIsTrue: the text that a bug replaces still occurs exactly once in its file, and inside a function. There are
