@@ -165,8 +165,12 @@ func hasBaseImages(t *testing.T, dir string) {
 			t.Fatal(err)
 		}
 		for _, found := range regexp.MustCompile(`(?m)(?:^FROM |--from=)(\S+:\S+)`).FindAllStringSubmatch(string(text), -1) {
-			_, quick := configs[found[1]]
-			if _, more := moreConfigs[found[1]]; !quick && !more && !strings.HasPrefix(found[1], "golang:") {
+			image := found[1]
+			if strings.Count(image, "/") == 2 { // the rack finds REGISTRY/org/tool as org/tool
+				_, image, _ = strings.Cut(image, "/")
+			}
+			_, quick := configs[image]
+			if _, more := moreConfigs[image]; !quick && !more && !strings.HasPrefix(image, "golang:") {
 				t.Fatalf("%s needs %s, which the test does not make", file, found[1])
 			}
 		}

@@ -21,7 +21,7 @@ import (
 	"slipway/e2e/rig"
 )
 
-// all reports whether all apps are deployed, which takes a quarter of an hour.
+// all reports whether all apps are deployed, which can take more than an hour.
 func all() bool { return need.Size(false, true) }
 
 // quick are the apps that need neither a compiler nor packages from outside.
