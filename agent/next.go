@@ -59,6 +59,8 @@ type Local struct {
 	PostStart bool `json:"post_start,omitempty"`
 	// Exit is how the main process ended; nil before that.
 	Exit *Exit `json:"exit,omitempty"`
+	// StartAt is when the engine was asked to start the main process; zero once it has answered.
+	StartAt time.Time `json:"-"`
 	// TermAt and KillAt are when the signals were sent.
 	TermAt time.Time `json:"term_at,omitzero"`
 	KillAt time.Time `json:"kill_at,omitzero"`
@@ -100,6 +102,8 @@ const (
 	cleanDoublings = 6
 	// killAgain is the wait before SIGKILL is repeated if the process still runs.
 	killAgain = 5 * time.Second
+	// startMax is how long a stop waits for the engine to say whether it has started the process.
+	startMax = 30 * time.Second
 )
 
 // tries returns the maximum number of attempts of an action that fails with code. An engine or a registry that does not
@@ -204,6 +208,9 @@ func memoryLimit(a *api.Assignment) api.Bytes {
 // stopping takes a process to its end: stop signal, grace period, SIGKILL.
 func stopping(want *api.Assignment, l Local, now time.Time) (Action, Local, time.Time) {
 	if !l.Task {
+		if giveUp := l.StartAt.Add(startMax); now.Before(giveUp) {
+			return ActStart, l, giveUp // it may run already, and write to its volumes
+		}
 		l.Status.State, l.Status.Finished = api.StateFailed, now
 		l.Status.Message = "stopped before it started"
 		if l.StopReason != "" {

@@ -211,6 +211,8 @@ func (f *loopState) begin(ctx context.Context, act Action) {
 		f.cancelAction()
 	case f.acting == ActNone && act != ActNone:
 		switch act { // set now: the exit may arrive before the call returns
+		case ActStart:
+			f.local.StartAt = f.now()
 		case ActTerm:
 			f.local.TermAt = f.now()
 		case ActKill:
@@ -398,6 +400,8 @@ func (s *supervisor) term(ctx context.Context, a *api.Assignment) error {
 func (s *supervisor) recordResult(a *api.Assignment, l Local, r actionResult) Local {
 	now := s.now()
 	switch r.act {
+	case ActStart:
+		l.StartAt = time.Time{}
 	case ActBuild:
 		return s.recordBuild(l, r, now)
 	case ActTerm, ActKill:

@@ -23,6 +23,7 @@ type stubEngine struct {
 	acts      []string
 	pullTime  time.Duration
 	pullErr   error
+	startTime time.Duration
 	startErr  error // of the first Start
 	inUse     int   // how often Remove fails
 	away      int   // how often Signal fails because the engine does not answer
@@ -88,8 +89,13 @@ func (l *stubEngine) Ready(*api.Assignment) error { return nil }
 func (l *stubEngine) StopSignal(context.Context, *api.Assignment) syscall.Signal {
 	return syscall.SIGTERM
 }
-func (l *stubEngine) Start(context.Context, api.ProcessID) error {
+func (l *stubEngine) Start(ctx context.Context, _ api.ProcessID) error {
 	l.note("start")
+	select {
+	case <-time.After(l.startTime):
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 	err := l.startErr
 	l.startErr = nil
 	return err
@@ -363,6 +369,24 @@ func TestStopBreaksOffASlowPull(t *testing.T) {
 	})
 	if !slices.Contains(l.acts, "remove") {
 		t.Errorf("did %q, want a clean-up", l.acts)
+	}
+}
+
+// TestStopWaitsForAStart: the process may run already, so it has not ended. An engine that hangs is given up.
+func TestStopWaitsForAStart(t *testing.T) {
+	for took, want := range map[time.Duration]api.ProcessState{startMax / 2: api.StateStopping, time.Hour: api.StateFailed} {
+		withSupervisor(t, &stubEngine{startTime: took}, func(s *supervisor, status func() api.ProcessStatus) {
+			stop := web()
+			stop.Desired = api.DesiredStop
+			s.updates <- assignmentUpdate{assignment: stop}
+			if st := status(); st.State != api.StateStarting {
+				t.Errorf("during a start of %s: %+v", took, st)
+			}
+			time.Sleep(startMax) // virtual time
+			if st := status(); st.State != want {
+				t.Errorf("after a start of %s: %+v", took, st)
+			}
+		})
 	}
 }
 
