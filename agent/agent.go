@@ -208,7 +208,7 @@ func New(cfg Config) (*Agent, error) {
 	}
 	a.strays = &strayKeeper{store: strays.Store(filepath.Join(cfg.Dir, "strays")), dirs: cfg.Disks.LayerDirs, log: cfg.Log}
 	a.files = files.New(files.Config{Dir: filepath.Join(cfg.Dir, "volumes"), Freezer: cfg.Runtime, Users: a.usersOf,
-		Pull: a.pull, Strays: a.strays.store})
+		Starting: a.isStarting, Pull: a.pull, Strays: a.strays.store})
 	a.meter = newMeter(cfg.Runtime, a.running)
 	a.meter.callers = a.callersOf
 	if cfg.Metrics != nil {

@@ -19,6 +19,13 @@ func (a *Agent) usersOf(volume string) (users []api.ProcessID) {
 	return users
 }
 
+// isStarting reports whether a process does not run yet.
+func (a *Agent) isStarting(id api.ProcessID) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.states[id].State < api.StateRunning
+}
+
 // pull makes sure that an image is on the node.
 func (a *Agent) pull(ctx context.Context, image api.Image) error {
 	_, err := a.cfg.Runtime.Pull(ctx, image.Ref(), nil)

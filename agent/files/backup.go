@@ -21,6 +21,8 @@ const (
 	quickPass = 2 * time.Second
 	// freezesMax is how often a backup freezes the processes before it gives up on having the files of one moment.
 	freezesMax = 3
+	// startsEvery is how often a backup looks whether it can freeze the processes now.
+	startsEvery = 250 * time.Millisecond
 )
 
 // backup is a backup in progress.
@@ -98,12 +100,32 @@ func (b *backup) settle(ctx context.Context) (filetree.Summary, error) {
 			freezes++
 			p, still, err = b.frozenPass(ctx)
 		}
-		took = time.Since(began)
 		if err != nil {
 			return filetree.Summary{}, err
 		}
 		if p.Torn = !still && p.differs; !p.Torn || freezes == freezesMax {
 			return p.Summary, nil
+		}
+		if freeze {
+			b.awaitStarts(ctx)
+		}
+		took = time.Since(began)
+	}
+}
+
+// awaitStarts waits until the processes that have the volumes run, for at most usersMax. Before that they cannot be
+// frozen. Its first pause lets the agent notice those that have just ended.
+func (b *backup) awaitStarts(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, usersMax)
+	defer cancel()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(startsEvery):
+		}
+		if !slices.ContainsFunc(slices.Collect(maps.Keys(b.users())), b.cfg.Starting) {
+			return
 		}
 	}
 }

@@ -32,6 +32,8 @@ type Config struct {
 	Freezer runtime.Freezer
 	// Users returns the processes that have a directory as a volume, and have not ended.
 	Users func(volume string) []api.ProcessID
+	// Starting reports whether one of these does not run yet.
+	Starting func(api.ProcessID) bool
 	// Pull makes sure that an image is on the node.
 	Pull   func(ctx context.Context, image api.Image) error
 	Strays strays.Store

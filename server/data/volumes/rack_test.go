@@ -67,6 +67,7 @@ func newRack(t *testing.T) *rack {
 // agent gives a node an agent that freezes for at most some time.
 func (r *rack) agent(id api.NodeID, freezeMax time.Duration) {
 	r.nodes[id] = files.New(files.Config{Dir: filepath.Join(r.dir, string(id)), Freezer: r, FreezeMax: freezeMax,
+		Starting: func(api.ProcessID) bool { return false },
 		Users: func(string) []api.ProcessID {
 			r.mu.Lock()
 			defer r.mu.Unlock()
