@@ -83,11 +83,26 @@ func (v *View) wantedOn(r *api.VolumeRecord) (all []api.ServiceKey) {
 				wanted += w.Count
 			}
 		}
-		if wanted >= r.Slot {
+		if wanted >= r.Slot || v.comesBack(s, r) {
 			all = append(all, s.Key)
 		}
 	}
 	return all
+}
+
+// comesBack reports whether the scale of a service asks for a copy on the volumes of a record, in the active release and
+// in the next. Want does not show that while an old copy must end before its successor starts.
+func (v *View) comesBack(s *api.Service, r *api.VolumeRecord) bool {
+	a, ok := v.App(r.App)
+	if !ok || a.Deleting || v.format < FormatOperations {
+		return false
+	}
+	asks := func(release api.ReleaseID) bool {
+		spec, ok := v.Spec(release, s.Key.Service)
+		return ok && spec.Home() == r.Service && keepsVolumes(spec) && !spec.Once && !spec.Agent &&
+			s.Scaled(spec.Scale).Count >= r.Slot
+	}
+	return asks(a.Release) && asks(v.TargetRelease(a))
 }
 
 // Serves reports whether copies run on the generation in use, of each service that should have one, and are good.
