@@ -184,6 +184,11 @@ func (c *change) restartService(cmd RestartService) *api.Error {
 	if err != nil {
 		return err
 	}
+	for _, r := range c.RecordedVolumes(cmd.Key) {
+		if err := c.refusal(api.OpRestart, r); err != nil {
+			return err
+		}
+	}
 	s.RestartAt, s.Done = c.at, false
 	c.saveService(s)
 	c.event("service.restarted", s.Key.App, s.Key.String(), "")
