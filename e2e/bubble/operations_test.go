@@ -33,7 +33,7 @@ func TestEachStepCanBeDisturbed(t *testing.T) {
 			}
 			t.Run(name+" "+string(kind), func(t *testing.T) {
 				t.Parallel()
-				withLedger(t, map[bool]int{false: 1, true: 2}[kind == api.OpSwitch], func(s *ledgerApp) {
+				withLedger(t, copiesFor(kind), func(s *ledgerApp) {
 					s.disturbed = true
 					s.disturbEachStep(kind, true, disturb)
 					if kind == api.OpRestore || kind == api.OpMove || kind == api.OpBackup {

@@ -32,27 +32,64 @@ func TestEveryPair(t *testing.T) {
 	for _, first := range api.OperationKinds() {
 		t.Run(string(first), func(t *testing.T) {
 			t.Parallel()
-			for _, copies := range []int{1, 2} { // only a database with a standby has switches
-				seconds := slices.DeleteFunc(api.OperationKinds(), func(second api.OperationKind) bool {
-					return (copies == 2) != (first == api.OpSwitch || second == api.OpSwitch)
-				})
-				if len(seconds) > 0 {
-					withLedger(t, copies, func(s *ledgerApp) { s.pairs(first, seconds) })
-				}
+			// Each round checks the whole ledger, so the long test takes a new rack for each pair.
+			for seconds := range slices.Chunk(api.OperationKinds(), need.Size(len(api.OperationKinds()), 1)) {
+				pairs(t, first, seconds)
 			}
 		})
 	}
 }
 
+// TestPairsAtNarrowMoments has moments that only the long TestEveryPair meets.
+func TestPairsAtNarrowMoments(t *testing.T) {
+	for name, c := range map[string]struct {
+		first, second api.OperationKind
+		at            moment
+	}{
+		"a restore between two copies":      {api.OpPassword, api.OpRestore, moment{1800 * time.Millisecond, false}},
+		"a restore as a task starts":        {api.OpJob, api.OpRestore, moment{0, false}},
+		"a backup as a one-off starts":      {api.OpRun, api.OpBackup, moment{0, false}},
+		"a restart while an upgrade copies": {api.OpUpgrade, api.OpSwitch, moment{3600 * time.Millisecond, true}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withLedger(t, copiesFor(c.first, c.second), func(s *ledgerApp) {
+				for range 3 { // the third is on the whole app
+					s.pair(c.first, c.second, c.at)
+				}
+			})
+		})
+	}
+}
+
+// copiesFor returns how many copies the database needs for some operations. Only one with a standby has switches.
+func copiesFor(kinds ...api.OperationKind) int {
+	if slices.Contains(kinds, api.OpSwitch) {
+		return 2
+	}
+	return 1
+}
+
 var onlySecond = flag.String("second", "", "in TestEveryPair, only this second operation")
 
-func (s *ledgerApp) pairs(first api.OperationKind, seconds []api.OperationKind) {
-	for _, second := range seconds {
-		for _, at := range moments() {
-			if *onlySecond == "" || *onlySecond == string(second) {
-				s.pair(first, second, at)
-			}
+// pairs begins some operations at each moment of another one, on as few racks as they need.
+func pairs(t *testing.T, first api.OperationKind, all []api.OperationKind) {
+	for _, copies := range []int{1, 2} {
+		seconds := slices.DeleteFunc(slices.Clone(all), func(second api.OperationKind) bool {
+			return copiesFor(first, second) != copies || *onlySecond != "" && *onlySecond != string(second)
+		})
+		if len(seconds) == 0 {
+			continue
 		}
+		t.Run(fmt.Sprint(seconds), func(t *testing.T) {
+			withLedger(t, copies, func(s *ledgerApp) {
+				for _, second := range seconds {
+					for _, at := range moments() {
+						s.pair(first, second, at)
+					}
+				}
+			})
+		})
 	}
 }
 
