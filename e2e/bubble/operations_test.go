@@ -279,6 +279,20 @@ func TestARestoreIsDoneWhenItsServiceIsReady(t *testing.T) {
 	})
 }
 
+// TestAOneOffWaitsForARestartOfItsDatabase, also before the old copy has ended and a new one is asked for.
+func TestAOneOffWaitsForARestartOfItsDatabase(t *testing.T) {
+	withLedger(t, 1, func(s *ledgerApp) {
+		s.must(nil, s.Restart(s.ctx, "shop", "usual"))
+		time.Sleep(stopTime / 2) // virtual time
+		p, err := s.Run(s.ctx, "shop", client.Run{Service: "uploads", Command: []string{"write", "1ms"}, Detach: true})
+		s.must(nil, err)
+		time.Sleep(10 * time.Second) // virtual time
+		if p, err := s.Process(s.ctx, "shop", p.ID); err != nil || p.Exit == nil || *p.Exit != 0 {
+			t.Errorf("%+v, %v", p, err)
+		}
+	})
+}
+
 func TestAJobSaysWhatItRanAndWhere(t *testing.T) {
 	withLedger(t, 1, func(s *ledgerApp) {
 		const run = "slipway jobs run -a shop --image work --name try --key once --tries 2 -e BAD_NODE=n1 -d "
