@@ -3,12 +3,17 @@ package machines
 import (
 	"context"
 	"slices"
+	"time"
 
 	"slipway/api"
 )
 
 // pathsFormat is the first format of a rack whose nodes test the ways to each other.
 const pathsFormat = 13
+
+// pathsAgain is how long a fault must last after all new machines have reported. Another node may have found it while a
+// slow machine had no routes yet, and tests it again every few seconds.
+const pathsAgain = 15 * time.Second
 
 // checkPaths waits until some new machines have sent packets to the processes of others, and fails if those are lost.
 func (o *Operator) checkPaths(ctx context.Context, added []Machine) error {
@@ -18,12 +23,17 @@ func (o *Operator) checkPaths(ctx context.Context, added []Machine) error {
 	}
 	return o.step("Testing the network between the nodes", func() error {
 		var broken error
+		since := time.Now()
 		err := o.await(ctx, func(ctx context.Context) (waits string, err error) {
 			nodes, err := o.rack.Nodes(ctx)
-			waits, broken = judgePaths(nodes, added)
+			if waits, broken = judgePaths(nodes, added); broken == nil {
+				since = time.Now()
+			} else if time.Since(since) < pathsAgain {
+				waits = "packets are lost"
+			}
 			return waits, err
 		})
-		if err != nil {
+		if err != nil && broken == nil {
 			return late(err, "the network between the nodes is not tested", "see: slipway status")
 		}
 		return broken
