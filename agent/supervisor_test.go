@@ -374,7 +374,7 @@ func TestStopBreaksOffASlowPull(t *testing.T) {
 
 // TestStopWaitsForAStart: the process may run already, so it has not ended. An engine that hangs is given up.
 func TestStopWaitsForAStart(t *testing.T) {
-	for took, want := range map[time.Duration]api.ProcessState{startMax / 2: api.StateStopping, time.Hour: api.StateFailed} {
+	for took, want := range map[time.Duration]api.State{startMax / 2: api.StateStopping, time.Hour: api.StateFailed} {
 		withSupervisor(t, &stubEngine{startTime: took}, func(s *supervisor, status func() api.ProcessStatus) {
 			stop := web()
 			stop.Desired = api.DesiredStop
