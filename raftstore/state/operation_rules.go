@@ -51,8 +51,8 @@ var rules = map[api.OperationKind]rule{
 		waits:   append(slices.Clip(holders), api.OpSwitch),
 	},
 	api.OpPassword: {},
-	api.OpSwitch:   {},                                            // that of a move waits as the move does; a failover waits for nothing
-	api.OpRestart:  {refused: []api.OperationKind{api.OpUpgrade}}, // which reads from the running database
+	api.OpSwitch:   {}, // that of a move waits as the move does; a failover waits for nothing
+	api.OpRestart:  {refused: []api.OperationKind{api.OpUpgrade}},
 	api.OpClone:    {waits: []api.OperationKind{api.OpRestore, api.OpBackup, api.OpRestart}},
 	api.OpDrain:    {waits: changers},
 	api.OpJob:      newUser,

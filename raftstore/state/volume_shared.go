@@ -90,8 +90,8 @@ func (v *View) wantedOn(r *api.VolumeRecord) (all []api.ServiceKey) {
 	return all
 }
 
-// comesBack reports whether the scale of a service asks for a copy on the volumes of a record, in the active release and
-// in the next. Want does not show that while an old copy must end before its successor starts.
+// comesBack reports whether the scale of a service asks for a copy on the volumes of a record, in the active release
+// and in the next. Want does not show that while an old copy must end before its successor starts.
 func (v *View) comesBack(s *api.Service, r *api.VolumeRecord) bool {
 	a, ok := v.App(r.App)
 	if !ok || a.Deleting || v.format < FormatOperations {

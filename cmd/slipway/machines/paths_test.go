@@ -4,7 +4,6 @@ import (
 	"context"
 	"io"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
@@ -13,6 +12,7 @@ import (
 	"slipway/api/client"
 	"slipway/api/pb"
 	"slipway/cmd/slipway/shell"
+	"slipway/e2e/virtual"
 )
 
 // slowJoin is a rack with a new node, which reports from one moment on. Until another, the first says that it is silent.
@@ -40,7 +40,7 @@ func (s slowJoin) Invoke(_ context.Context, _ string, _, out any, _ ...grpc.Call
 
 func TestASlowMachineIsNotTakenForAClosedPort(t *testing.T) {
 	for silence, want := range map[time.Duration]string{65 * time.Second: "", time.Hour: "open UDP port 4789"} {
-		synctest.Test(t, func(t *testing.T) {
+		virtual.Test(t, func(t *testing.T) {
 			rack := slowJoin{reports: time.Now().Add(time.Minute), answers: time.Now().Add(silence)}
 			o := &Operator{Shell: shell.New(nil, io.Discard, io.Discard, nil), rack: client.New(rack),
 				options: Options{Timeout: 2 * time.Hour}}
