@@ -240,11 +240,12 @@ func (n *node) pushed(s *Server) {
 	}
 }
 
-// pull sends the leader's view to the node.
+// pull sends the leader's view to the node. A real agent attaches after it has registered. So it never gets a view from
+// before that, which would have the processes of its last boot.
 func (n *node) pull(s *Server) {
-	session, v := n.session, s.state.View()
+	session, attached, v := n.session, n.registered, s.state.View()
 	n.w.send(s.name, string(n.id), func() {
-		if n.up && n.session == session && n.registered && v.Index() >= n.seen {
+		if n.up && n.session == session && attached && v.Index() >= n.seen {
 			n.seen = v.Index()
 			n.sync(v)
 		}
