@@ -218,6 +218,7 @@ func (s *Server) heard(node api.NodeID) {
 // session is one attached agent. A newer session of the same node replaces an older one.
 type session struct {
 	node   api.NodeID
+	boot   string // the BootID with which it has registered
 	stream pb.Agents_AttachServer
 	socket *socket
 	end    context.CancelFunc
@@ -273,7 +274,8 @@ func (s *Server) Attach(stream pb.Agents_AttachServer) error {
 	if err := s.requireLeader(stream.SetTrailer); err != nil {
 		return pb.Error(err)
 	}
-	if _, known := s.cfg.Store.View().Node(node); !known {
+	registered, known := s.cfg.Store.View().Node(node)
+	if !known {
 		return pb.Error(api.Errorf(api.CodeConflict, "node %q is not registered", node))
 	}
 	ctx, cancel := context.WithCancelCause(stream.Context())
@@ -281,7 +283,7 @@ func (s *Server) Attach(stream pb.Agents_AttachServer) error {
 	c := &session{node: node, stream: stream, socket: askMachine(ctx, s.cfg.Now()), end: func() { cancel(nil) },
 		changes: first.GetChanges(), peers: digest(first.GetPeers()), names: digest(first.GetNames()),
 		wake: make(chan struct{}, 1), isolates: first.GetIsolation(), routeChanges: first.GetRouteChanges(),
-		upcoming: make(chan *pb.ServerMessage, upcomingMax)}
+		upcoming: make(chan *pb.ServerMessage, upcomingMax), boot: registered.BootID}
 	s.mu.Lock()
 	if c.docs = s.docs; c.docs == nil {
 		s.mu.Unlock()
