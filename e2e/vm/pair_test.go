@@ -126,8 +126,8 @@ func (p pair) confined(t *testing.T) {
 	for _, m := range []machine{p.one, p.two} {
 		low := m.run(t, `for pid in $(cat /sys/fs/cgroup/slipway-????????/p*/cgroup.procs); do stat -c %u /proc/$pid/; done 2>/dev/null |
 			awk '$1 < 1073741824 { low++ } END { print (NR > 0), low + 0 }'
-			find /var/lib/containerd -name outside-the-volume -uid -1073741824
-			find / -xdev \( -path /var/lib/containerd \) -prune -o -uid +1073741823 -print`)
+			find /var/lib/containerd -ignore_readdir_race -name outside-the-volume -uid -1073741824
+			find / -xdev -ignore_readdir_race \( -path /var/lib/containerd \) -prune -o -uid +1073741823 -print`)
 		if low != "1 0" {
 			t.Errorf("on %s, containers have users or files of the node: %s", m.name, low)
 		}
