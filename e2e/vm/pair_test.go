@@ -42,7 +42,7 @@ services:
 // state prints the packages, units, rules, links and files of a machine, without what apt and systemd keep for themselves.
 const state = `dpkg-query -W -f '${db:Status-Abbrev}${Package}\n'
 	SYSTEMD_BUS_TIMEOUT=600 systemctl list-unit-files --no-legend | cut -d ' ' -f 1
-	nft list ruleset; ip -br link | cut -d ' ' -f 1; ip rule; pgrep -l 'slip|containerd'; cat /proc/mounts | grep -c slip
+	nft list ruleset; ip -br link | cut -d ' ' -f 1; ip rule; pgrep -l 'slip|containerd'; grep slip /proc/mounts
 	find / -xdev \( -path /var/lib/apt -o -path /var/cache/apt -o -path /var/log/apt -o -path /var/log/journal -o -path /tmp \
 		-o -path /var/tmp -o -path /var/lib/dpkg -o -path /var/lib/systemd -o -path /var/cache/apparmor \
 		-o -path /var/log/dpkg.log \) -prune -o -print | sort`
