@@ -33,7 +33,7 @@ func (o *Operator) checkPaths(ctx context.Context, added []Machine) error {
 			}
 			return waits, err
 		})
-		if err != nil && broken == nil {
+		if err != nil && (broken == nil || ctx.Err() != nil) {
 			return late(err, "the network between the nodes is not tested", "see: slipway status")
 		}
 		return broken

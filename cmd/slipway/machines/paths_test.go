@@ -48,3 +48,13 @@ func TestASlowMachineIsNotTakenForAClosedPort(t *testing.T) {
 		})
 	}
 }
+
+func TestAnInterruptedWaitBlamesNoPort(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(pathsAgain/2, cancel)
+		o := &Operator{Shell: shell.New(nil, io.Discard, io.Discard, nil), options: Options{Timeout: time.Hour},
+			rack: client.New(slowJoin{answers: time.Now().Add(time.Hour)})}
+		says(t, "an interruption", o.checkPaths(ctx, []Machine{{Addr: "10.0.0.2"}}), "canceled")
+	})
+}
