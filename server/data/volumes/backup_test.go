@@ -264,6 +264,24 @@ func TestAFreezeHasALimit(t *testing.T) {
 	}
 }
 
+// TestABackupWaitsForASlowStart, and uses no freezes meanwhile.
+func TestABackupWaitsForASlowStart(t *testing.T) {
+	t.Parallel()
+	r := newRack(t)
+	r.lead()
+	r.starting.Store(5)
+	tries := 0
+	r.runs(func() func() error {
+		tries++
+		r.write(fmt.Sprint("file", tries), nil)
+		return func() error { return nil }
+	})
+	r.write("file", nil)
+	if b := r.backUp(api.BackupProved); tries != 2 {
+		t.Errorf("%d tries to freeze: %+v", tries, b)
+	}
+}
+
 // TestDamageCountsForEachBackupThatHasIt: a restore then takes the newest one without it.
 func TestDamageCountsForEachBackupThatHasIt(t *testing.T) {
 	t.Parallel()

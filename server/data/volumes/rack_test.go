@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -39,6 +40,8 @@ type rack struct {
 	mu      sync.Mutex
 	state   *state.State
 	changed chan struct{}
+	// starting is for how many more looks of the agent its process does not run yet.
+	starting atomic.Int32
 	// freeze, if set, freezes the one process that has the volume. before is called for each command of the leader.
 	freeze func() (thaw func() error)
 	before func(state.Command)
@@ -67,7 +70,7 @@ func newRack(t *testing.T) *rack {
 // agent gives a node an agent that freezes for at most some time.
 func (r *rack) agent(id api.NodeID, freezeMax time.Duration) {
 	r.nodes[id] = files.New(files.Config{Dir: filepath.Join(r.dir, string(id)), Freezer: r, FreezeMax: freezeMax,
-		Starting: func(api.ProcessID) bool { return false },
+		Starting: func(api.ProcessID) bool { return r.starting.Add(-1) > 0 },
 		Users: func(string) []api.ProcessID {
 			r.mu.Lock()
 			defer r.mu.Unlock()
@@ -145,7 +148,11 @@ func (r *rack) Freeze(context.Context, api.ProcessID, time.Duration) (func() err
 	r.mu.Lock()
 	freeze := r.freeze
 	r.mu.Unlock()
-	return freeze(), nil
+	thaw := freeze()
+	if r.starting.Load() > 0 {
+		return nil, api.Errorf(api.CodeNotFound, "the container has no live process")
+	}
+	return thaw, nil
 }
 
 func (r *rack) Thaw(api.ProcessID) error { return nil }
