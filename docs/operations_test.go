@@ -21,7 +21,7 @@ func TestRulesOfOperations(t *testing.T) {
 		return strings.Join(words, ", ")
 	}
 	table := "| operation | is refused during | waits for |\n|---|---|---|\n"
-	for _, kind := range append(api.OperationKinds(), api.OpHook, api.OpCopy) {
+	for _, kind := range append(api.OperationKinds(), api.OpHook, api.OpCopy, api.OpRestart) {
 		if refused, waits, _ := state.Rule(kind); len(refused)+len(waits) > 0 {
 			table += fmt.Sprintf("| %s | %s | %s |\n", names([]api.OperationKind{kind}), names(refused), names(waits))
 		}

@@ -240,8 +240,8 @@ func (n *node) pushed(s *Server) {
 	}
 }
 
-// pull sends the leader's view to the node. A real agent attaches after it has registered. So it never gets a view from
-// before that, which would have the processes of its last boot.
+// pull sends the leader's view to the node. A view from before its registration is dropped: it may have the processes
+// of its last boot. The real leader holds such a view back, see hasOtherBoot in package dispatch.
 func (n *node) pull(s *Server) {
 	session, attached, v := n.session, n.registered, s.state.View()
 	n.w.send(s.name, string(n.id), func() {
