@@ -23,9 +23,6 @@ import (
 	"slipway/runtime/containerd"
 )
 
-// runcRoot is where containerd's shims keep the state of runc, by namespace, whatever the daemon's own directory is.
-const runcRoot = "/run/containerd/runc"
-
 func downCommand() *cobra.Command {
 	var dir, which string
 	cmd := &cobra.Command{
@@ -59,12 +56,12 @@ func down(ctx context.Context, p paths, which string) error {
 	own := containerdDaemon(p, "")
 	err = errors.Join(err, own.Stop(ctx, 20*time.Second))
 	// A shim may have been about to exit when its daemon stopped, and still waits for it.
-	err = errors.Join(err, killOrphans(ctx, p))
+	err = errors.Join(err, killOrphans(ctx, p), containerd.UnmountRoots(p.namespace()))
 	err = errors.Join(err, unmountBelow(p.data("containerd")), unmountBelow(p.data("node/scratch")))
 	if mounted := unmountBelow(p.Run); mounted != nil { // a mount there may lead to a volume
 		return fmt.Errorf("down: %w", errors.Join(err, mounted))
 	}
-	err = errors.Join(err, os.RemoveAll(p.Run), os.RemoveAll(filepath.Join(runcRoot, p.namespace())))
+	err = errors.Join(err, os.RemoveAll(p.Run), os.RemoveAll(filepath.Join(containerd.RuncRoot, p.namespace())))
 	removeCgroups(p.namespace())
 	if err == nil && exists(p.data(choiceFile)) {
 		err = os.WriteFile(p.data(choiceFile), nil, 0o600)

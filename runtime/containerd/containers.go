@@ -219,7 +219,7 @@ func (e *Engine) removeTaskless(ctx context.Context, id api.ProcessID) error {
 	if err := os.Remove(e.shimSocket(id)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("socket of the shim: %w", err)
 	}
-	return nil
+	return e.removeBundle(id)
 }
 
 // Inspect returns one container.

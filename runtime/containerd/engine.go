@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"github.com/containerd/containerd/v2/client"
 	"github.com/containerd/containerd/v2/core/mount"
@@ -57,6 +58,7 @@ type Engine struct {
 	described sync.Map // digest.Digest → description, of existing images
 	filling   sync.Mutex
 	creating  turns
+	bundles   atomic.Pointer[string] // their directory, once it is known
 
 	mu       sync.Mutex
 	attached map[api.ProcessID]*attachment

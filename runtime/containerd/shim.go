@@ -18,28 +18,24 @@ import (
 // shimWait limits the wait for a killed process to disappear.
 const shimWait = 10 * time.Second
 
-// cleanupWait limits the wait for the daemon to clean up after a shim. By default, it gives up after 5 seconds.
-const cleanupWait = 6 * time.Second
-
 // reapShim kills the shim of a container without a task. If the daemon is killed while it creates a task, the shim
 // stays, but the daemon does not list the task after its restart (containerd#10421).
 //
 // When a shim ends, the daemon notices it and cleans up most of the rest. Meanwhile it says that there is no task, but
-// refuses a new one with the same ID. So reapShim waits until the bundle has gone, which the daemon removes last.
+// refuses a new one with the same ID. So reapShim waits for that.
 func (e *Engine) reapShim(ctx context.Context, id api.ProcessID) error {
 	pid, err := e.shimOf(id)
-	if err != nil || pid == 0 {
+	if err != nil {
 		return err
 	}
-	bundle, _ := os.Readlink(fmt.Sprintf("/proc/%d/cwd", pid)) // empty if the shim has just ended
-	if err := e.killShim(ctx, pid, id); err != nil {
-		return err
+	if pid != 0 {
+		bundle, _ := os.Readlink(fmt.Sprintf("/proc/%d/cwd", pid)) // empty if the shim has just ended
+		e.noteBundle(bundle)
+		if err := e.killShim(ctx, pid, id); err != nil {
+			return err
+		}
 	}
-	within(ctx, cleanupWait, func() bool { // a bundle that the daemon has forgotten stays until its next start
-		_, err := os.Stat(bundle)
-		return err != nil
-	})
-	return nil
+	return e.awaitCleanup(ctx, id)
 }
 
 // killShim ends a shim, unless it is the daemon's way to clean up after one.
