@@ -54,7 +54,8 @@ func (s *ledgerApp) check(extra time.Duration) {
 	}
 }
 
-// checkUsers checks that the rack has neither replaced nor stopped data under a hook, a one-off, a timer or a task.
+// checkUsers checks that the rack has neither replaced nor stopped data under a hook, a one-off, a timer or a task, nor
+// under a deployment that was first.
 func (s *ledgerApp) checkUsers(events []api.Event) {
 	s.ledger.mu.Lock()
 	defer s.ledger.mu.Unlock()
@@ -63,6 +64,9 @@ func (s *ledgerApp) checkUsers(events []api.Event) {
 			func(other api.Event) bool { return other.Type == "restore.switched" && other.Object == e.Object })
 		if !files && !slices.Contains([]string{"restore.switched", "volume.reverted", "move.paused", "upgrade.paused"}, e.Type) {
 			continue
+		}
+		if len(s.begun) > 0 && s.begun[0].Kind == api.OpDeployment && s.begun[0].Ended.After(e.At) {
+			s.errorf("%s of %s before the end of deployment %s", e.Type, e.Object, s.begun[0].ID)
 		}
 		for _, c := range s.ledger.users {
 			if c.App == "shop" && c.began.Before(e.At) && (c.ended.IsZero() || c.ended.After(e.At)) {
