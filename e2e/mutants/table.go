@@ -47,7 +47,7 @@ var Mutants = []Mutant{
 		"\tknown := prev + uint64(len(entries))\n\ts.sync(func() {",
 		"\tknown := prev + uint64(len(entries))\n\ts.later(0, func() {", storm},
 	{"vote twice in a term", "cmd/slipwayd/sim/raft.go", "s.vote != \"\" && s.vote != c.name || behind", "behind",
-		storm},
+		scenario("TestTwoCandidatesGiveOneLeader")},
 	{"vote for one that is behind", "cmd/slipwayd/sim/raft.go", "s.vote != c.name || behind {",
 		"s.vote != c.name || behind && term == 0 {", storm},
 	{"commit without a majority", "cmd/slipwayd/sim/raft.go", "index := have[(len(have)-1)/2]",
