@@ -179,6 +179,7 @@ func (s *Store) group() {
 	defer close(s.grouped)
 	var carry *proposal
 	flights := make(chan struct{}, flightMax) // has one element for each entry in progress
+	defer awaitFlights(flights)
 	for {
 		select {
 		case flights <- struct{}{}:
@@ -192,6 +193,7 @@ func (s *Store) group() {
 			select {
 			case first = <-s.proposals:
 			case <-s.closed:
+				<-flights
 				return
 			}
 		}
@@ -210,6 +212,22 @@ func (s *Store) group() {
 			}
 		}
 		s.propose(batch, func() { <-flights })
+	}
+}
+
+// landingMax is how long a store that closes waits for its entries in progress. Without a majority they do not end.
+const landingMax = time.Second
+
+// awaitFlights lets the entries in progress end. After its shutdown, Raft never answers for one that is committed and
+// not yet applied.
+func awaitFlights(flights chan<- struct{}) {
+	limit := time.After(landingMax)
+	for range cap(flights) {
+		select {
+		case flights <- struct{}{}:
+		case <-limit:
+			return
+		}
 	}
 }
 
