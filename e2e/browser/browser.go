@@ -201,6 +201,23 @@ func (b *Browser) Click(text string) {
 		"(//dialog | //body[not(dialog)])//*[self::a or self::button or self::summary][normalize-space()=%q]", text)))
 }
 
+// Follow clicks on a link, and waits until its page has loaded. Use it where the old page already says what you await,
+// as a menu does. Chromium may never answer for a picture of a page that it is leaving.
+func (b *Browser) Follow(text string) {
+	b.t.Helper()
+	b.Eval("window.leaving = true")
+	b.Click(text)
+	ctx, cancel := context.WithTimeout(b.ctx, stepMax)
+	defer cancel()
+	for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
+		loaded, err := chromedp.Run(ctx, chromedp.Evaluate[bool](`!window.leaving && document.readyState == "complete"`))
+		if err == nil && loaded { // between two pages, there is an error
+			return
+		}
+	}
+	b.t.Fatalf("%s leads to no other page:\n%s", text, b.Text())
+}
+
 // Type types into the field with an ID.
 func (b *Browser) Type(id, text string) {
 	b.t.Helper()

@@ -185,10 +185,13 @@ func (w week) doesTheRest() {
 	w.b.Submit()
 	w.see("back", "1 of 1 ready")
 
-	w.b.Click("Rack")
+	w.b.Follow("Rack")
 	for _, page := range []string{"Nodes", "Risks", "Certificates", "Log drains", "People"} {
-		w.b.Click(page)
-		w.see(page, "\n"+page)
+		w.b.Follow(page)
+		if heading := w.b.Eval(`document.querySelector("h1").innerText`); !strings.HasPrefix(heading, page) {
+			w.T.Errorf("%s leads to the page %q", page, heading)
+		}
+		w.see(page, page)
 	}
 	w.b.Click("Create a token")
 	w.b.Type("f-name", "bob\r")
