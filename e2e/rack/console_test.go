@@ -185,7 +185,7 @@ func (w week) doesTheRest() {
 	w.b.Submit()
 	w.see("back", "1 of 1 ready")
 
-	w.b.Follow("Rack")
+	w.b.Click("Rack")
 	for _, page := range []string{"Nodes", "Risks", "Certificates", "Log drains", "People"} {
 		w.b.Follow(page)
 		if heading := w.b.Eval(`document.querySelector("h1").innerText`); !strings.HasPrefix(heading, page) {
