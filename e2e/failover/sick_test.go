@@ -2,6 +2,7 @@ package failover
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -77,7 +78,12 @@ func TestAFailoverAfterALongStall(t *testing.T) {
 	for _, node := range r.others(s.primary) {
 		r.disks[node.Name()].heal()
 	}
-	s.replacedFor("the primary cannot serve")
+	s.takenOver()
+	// The stall has also broken the streams of WAL. So two causes are true, and the rack names the first it sees.
+	cause := regexp.MustCompile(`failover\.started.*(the primary cannot serve|no standby hears it)`)
+	if events := r.Must("events", "--last", "60", "-a", app); !cause.MatchString(events) {
+		t.Errorf("the failover names neither cause:\n%s", events)
+	}
 	r.disks[s.primary.Name()].heal()
 	r.intact()
 }
