@@ -197,25 +197,22 @@ func (b *Browser) Pick(text string) {
 // Click clicks on the button or link with a text: in the dialog, if one is open.
 func (b *Browser) Click(text string) {
 	b.t.Helper()
-	run(b, "click on "+text, chromedp.Click(fmt.Sprintf(
-		"(//dialog | //body[not(dialog)])//*[self::a or self::button or self::summary][normalize-space()=%q]", text)))
+	run(b, "click on "+text, clickOn(text))
+}
+
+func clickOn(text string) chromedp.Action[chromedp.Void] {
+	return chromedp.Click(fmt.Sprintf(
+		"(//dialog | //body[not(dialog)])//*[self::a or self::button or self::summary][normalize-space()=%q]", text))
 }
 
 // Follow clicks on a link, and waits until its page has loaded. Use it where the old page already says what you await,
 // as a menu does. Chromium may never answer for a picture of a page that it is leaving.
 func (b *Browser) Follow(text string) {
 	b.t.Helper()
-	b.Eval("window.leaving = true")
-	b.Click(text)
-	ctx, cancel := context.WithTimeout(b.ctx, stepMax)
-	defer cancel()
-	for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
-		loaded, err := chromedp.Run(ctx, chromedp.Evaluate[bool](`!window.leaving && document.readyState == "complete"`))
-		if err == nil && loaded { // between two pages, there is an error
-			return
-		}
-	}
-	b.t.Fatalf("%s leads to no other page:\n%s", text, b.Text())
+	run(b, "follow "+text, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		_, err := chromedp.RunResponse(ctx, clickOn(text))
+		return err
+	}))
 }
 
 // Type types into the field with an ID.
