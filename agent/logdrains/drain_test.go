@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -51,7 +52,13 @@ type receiver struct {
 	sentAt  []time.Time
 	got     map[api.ProcessID][]uint64
 	notes   []string // of the rack, about missing lines
-	refused int
+	refused []lineID
+}
+
+// lineID names a line among those of all processes.
+type lineID struct {
+	process api.ProcessID
+	seq     uint64
 }
 
 // underway is how long a line may be on its way.
@@ -102,6 +109,26 @@ func (r *receiver) accept(lines []logLine) {
 	r.arrive(time.Now())
 }
 
+func (r *receiver) refuse(lines []logLine) {
+	for _, l := range lines {
+		r.refused = append(r.refused, lineID{l.Process, l.Seq})
+	}
+}
+
+// answered returns how many lines have arrived or were refused. Of a line that came twice, both can be true.
+func (r *receiver) answered() uint64 {
+	all := map[lineID]bool{}
+	for _, id := range r.refused {
+		all[id] = true
+	}
+	for process, seqs := range r.got {
+		for _, seq := range seqs {
+			all[lineID{process, seq}] = true
+		}
+	}
+	return uint64(len(all))
+}
+
 func (r *receiver) Send(ctx context.Context, lines []logLine) outcome {
 	verdict := batchAccepted
 	if len(r.plan) > 0 {
@@ -113,13 +140,14 @@ func (r *receiver) Send(ctx context.Context, lines []logLine) outcome {
 		r.accept(lines)
 		o.Problem = ""
 	case batchRefused:
-		r.refused += len(lines)
+		r.refuse(lines)
 	case batchTooLarge:
 		if len(lines) == 1 {
-			r.refused++
+			r.refuse(lines)
 		}
 	case batchPartly: // the first line is bad, the second comes too early
-		if r.refused++; len(lines) > 1 {
+		r.refuse(lines[:1])
+		if len(lines) > 1 {
 			o.Again = []int{1}
 			r.accept(lines[2:])
 		}
@@ -196,6 +224,22 @@ func TestNoLineIsLostWhateverTheTargetDoes(t *testing.T) {
 	})
 }
 
+// TestARestartInABatchThatWasPartlyTaken: a log has one place, so the drain goes on at the line that the target has put
+// off. The lines after it come twice, and none is lost, also if the target then refuses one that it has.
+func TestARestartInABatchThatWasPartlyTaken(t *testing.T) {
+	f := files{t.TempDir()}
+	virtual.Test(t, func(t *testing.T) {
+		r := &receiver{plan: []verdict{batchPartly, batchPartly, batchPartly}, got: map[api.ProcessID][]uint64{}}
+		if wrong := play(t, f, r, []int{200, 0}, 1, false); wrong != "" {
+			t.Fatal(wrong)
+		}
+		arrived := func(id lineID) bool { return slices.Contains(r.got[id.process], id.seq) }
+		if !slices.ContainsFunc(r.refused, arrived) {
+			t.Errorf("none of the refused lines %v has come twice", r.refused)
+		}
+	})
+}
+
 // play writes lines of two processes, and says what is wrong with those that arrive.
 func play(t *testing.T, f files, r *receiver, pauses []int, restart int, ordered bool) string {
 	if err := os.MkdirAll(f.root, 0o750); err != nil {
@@ -241,13 +285,14 @@ func play(t *testing.T, f files, r *receiver, pauses []int, restart int, ordered
 	if repeated > r.ends*(r.unsure+len(writers)*sentMax) {
 		return fmt.Sprintf("%d lines came again after %d ends with %d lines in doubt", repeated, r.ends, r.unsure)
 	}
-	if arrived+uint64(r.refused) != 2*lines || len(r.notes) > 0 {
-		return fmt.Sprintf("%d lines arrived and %d were refused, of %d; notes %q", arrived, r.refused, 2*lines, r.notes)
+	if r.answered() != 2*lines || len(r.notes) > 0 {
+		return fmt.Sprintf("%d lines arrived or were refused, of %d; notes %q", r.answered(), 2*lines, r.notes)
 	}
-	if restart == len(pauses) && (left.Sent != arrived || left.Dropped != uint64(r.refused)) {
-		return fmt.Sprintf("%d lines arrived and %d were refused, but the drain has %+v", arrived, r.refused, left)
+	refused := uint64(len(r.refused))
+	if restart == len(pauses) && (left.Sent != arrived || left.Dropped != refused) {
+		return fmt.Sprintf("%d lines arrived and %d were refused, but the drain has %+v", arrived, refused, left)
 	}
-	if left.Waiting != 0 || left.Problem != "" && r.refused == 0 || len(d.open) > 0 {
+	if left.Waiting != 0 || left.Problem != "" && refused == 0 || len(d.open) > 0 {
 		return fmt.Sprintf("at the end, the drain has %+v and %d open logs", left, len(d.open))
 	}
 	return ""
