@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -70,12 +71,29 @@ const startMax = 2 * time.Minute
 // commandMax limits a command. Builds get what other programs leave of the processors, which may be little.
 const commandMax = 30 * time.Minute
 
+// holdSubnet waits until no other test has a node OnLoopback, and makes others wait until this test has ended. The
+// first node of each rack gets the same subnet, and an agent does not start if its machine has that already.
+func holdSubnet(t *testing.T) {
+	t.Helper()
+	lock, err := os.OpenFile("/run/lock/slipway-test-subnet", os.O_CREATE|os.O_RDONLY, 0o644)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { lock.Close() })
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // Start starts a rack that ends with the test, and logs in. Without Dir and Bin, it has a temporary directory and the
 // programs of this source. If the test fails, it prints the output of the rack.
 func Start(t *testing.T, cfg Config) *Test {
 	t.Helper()
 	if cfg.Bin == "" {
 		cfg.Bin = programs.OfRacks(t)
+	}
+	if cfg.Place == OnLoopback && cfg.Nodes > 0 {
+		holdSubnet(t)
 	}
 	r := &Test{User: &User{T: t}, Tools: cfg.Bin}
 	var err error
