@@ -129,6 +129,22 @@ func (r *receiver) answered() uint64 {
 	return uint64(len(all))
 }
 
+// ahead returns how many lines have arrived although an earlier one of their process is still to come.
+func (r *receiver) ahead() (n int) {
+	for process, seqs := range r.got {
+		missing := uint64(1)
+		for slices.Contains(seqs, missing) || slices.Contains(r.refused, lineID{process, missing}) {
+			missing++
+		}
+		for _, seq := range seqs {
+			if seq > missing {
+				n++
+			}
+		}
+	}
+	return n
+}
+
 func (r *receiver) Send(ctx context.Context, lines []logLine) outcome {
 	verdict := batchAccepted
 	if len(r.plan) > 0 {
@@ -194,7 +210,7 @@ func start(t testing.TB, f files, r target, created time.Time) (d *drain, stop f
 }
 
 // TestNoLineIsLostWhateverTheTargetDoes: every line arrives or is counted as refused, those of a process in their order,
-// also when the agent restarts meanwhile. Only lines that may be lost are sent again.
+// also when the agent restarts meanwhile. A log goes on at its first line that may not have arrived, and no earlier.
 func TestNoLineIsLostWhateverTheTargetDoes(t *testing.T) {
 	dir, n := t.TempDir(), 0
 	rapid.Check(t, func(rt *rapid.T) {
@@ -240,6 +256,18 @@ func TestARestartInABatchThatWasPartlyTaken(t *testing.T) {
 	})
 }
 
+// TestARestartInALargeBatch: only the lines that are ahead in their log come twice, however many they are.
+func TestARestartInALargeBatch(t *testing.T) {
+	f := files{t.TempDir()}
+	virtual.Test(t, func(t *testing.T) {
+		plan := append([]verdict{batchPartly}, slices.Repeat([]verdict{sendAgain}, 4)...)
+		r := &receiver{plan: plan, got: map[api.ProcessID][]uint64{}}
+		if wrong := play(t, f, r, []int{0, 0, 0, 0, 0, 0, 1500, 0}, 7, false); wrong != "" {
+			t.Fatal(wrong)
+		}
+	})
+}
+
 // play writes lines of two processes, and says what is wrong with those that arrive.
 func play(t *testing.T, f files, r *receiver, pauses []int, restart int, ordered bool) string {
 	if err := os.MkdirAll(f.root, 0o750); err != nil {
@@ -248,11 +276,12 @@ func play(t *testing.T, f files, r *receiver, pauses []int, restart int, ordered
 	r.gone = make(chan struct{})
 	created := time.Now()
 	d, stop := start(t, f, r, created)
-	lines := uint64(0)
+	lines, mayRepeat := uint64(0), 0
 	writers := map[api.ProcessID]*logfmt.Writer{"pa": f.writer(t, "pa", 0), "pb": f.writer(t, "pb", 0)}
 	for i, pause := range pauses {
 		if i == restart {
 			stop()
+			mayRepeat = r.ahead()
 			d, stop = start(t, f, r, created)
 		}
 		for range 30 {
@@ -266,7 +295,8 @@ func play(t *testing.T, f files, r *receiver, pauses []int, restart int, ordered
 	for _, w := range writers {
 		w.Close(true)
 	}
-	time.Sleep(2 * time.Minute) // virtual: all waits are over
+	// The waits after failures double up to waitMax. Then the last lines settle, and a log that never came is given up.
+	time.Sleep(2*waitMax + 2*underway + absentMax) // virtual
 	r.arrive(time.Now())
 	left := d.status()
 	stop()
@@ -282,8 +312,11 @@ func play(t *testing.T, f files, r *receiver, pauses []int, restart int, ordered
 		arrived += uint64(len(seen))
 		repeated += len(seqs) - len(seen)
 	}
-	if repeated > r.ends*(r.unsure+len(writers)*sentMax) {
-		return fmt.Sprintf("%d lines came again after %d ends with %d lines in doubt", repeated, r.ends, r.unsure)
+	if r.stream {
+		mayRepeat = r.ends * (r.unsure + len(writers)*sentMax)
+	}
+	if repeated > mayRepeat {
+		return fmt.Sprintf("%d lines came again after %d ends; the most is %d", repeated, r.ends, mayRepeat)
 	}
 	if r.answered() != 2*lines || len(r.notes) > 0 {
 		return fmt.Sprintf("%d lines arrived or were refused, of %d; notes %q", r.answered(), 2*lines, r.notes)
