@@ -67,7 +67,7 @@ func fetch(t testing.TB, dir string, command ...string) {
 	if find(command[0]) == "" {
 		Missing(t, "%s, which downloads %s: install it", command[0], name)
 	}
-	defer lock(t, dir+".lock").Close()
+	defer Lock(t, dir+".lock").Close()
 	if exists(done) {
 		return
 	}
@@ -82,8 +82,8 @@ func fetch(t testing.TB, dir string, command ...string) {
 	}
 }
 
-// lock waits until no other test has the file. Closing it lets the next one in.
-func lock(t testing.TB, path string) *os.File {
+// Lock waits until no other test has the file. Closing it lets the next one in.
+func Lock(t testing.TB, path string) *os.File {
 	t.Helper()
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		t.Fatal(err)

@@ -9,13 +9,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 	"slipway/e2e/programs"
 )
 
@@ -73,17 +74,19 @@ const commandMax = 30 * time.Minute
 
 // holdSubnet waits until no other test has a node OnLoopback, and makes others wait until this test has ended. The
 // first node of each rack gets the same subnet, and an agent does not start if its machine has that already.
+// A test that has its turn does not wait again: it may take one node down and start another rack.
 func holdSubnet(t *testing.T) {
 	t.Helper()
-	lock, err := os.OpenFile("/run/lock/slipway-test-subnet", os.O_CREATE|os.O_RDONLY, 0o644)
-	if err != nil {
-		t.Fatal(err)
+	if subnetHolder.Load() == t {
+		return
 	}
+	lock := need.Lock(t, "/run/lock/slipway-test-subnet")
+	subnetHolder.Store(t)
 	t.Cleanup(func() { lock.Close() })
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
-		t.Fatal(err)
-	}
 }
+
+// subnetHolder is the test of this process that got the subnet last.
+var subnetHolder atomic.Pointer[testing.T]
 
 // Start starts a rack that ends with the test, and logs in. Without Dir and Bin, it has a temporary directory and the
 // programs of this source. If the test fails, it prints the output of the rack.
