@@ -17,7 +17,7 @@ const (
 	// FormatOldest is the oldest format that this program reads. FormatNewest, the newest one, is in format_now.go.
 	FormatOldest = 1
 	// formatPresent is the format of this version. New racks start with it.
-	formatPresent = 13
+	formatPresent = FormatV05
 )
 
 // Each of these is the first format with what its comment says.
@@ -60,6 +60,7 @@ const (
 	FormatKeptRelease  = 13 // the rack keeps the files of its release
 	FormatFileCopies   = 13 // clones and rehearsals get a large Postgres from its archive
 	FormatOperations   = 13 // one table says what runs beside what, the rack owns clones, and failures have reasons
+	FormatV05          = 14 // all state that is new in version 0.5
 )
 
 // Later returns the commands that were added after the first format, by format.
