@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // alertCommand is a command about alerts, channels or silences.
@@ -61,11 +62,11 @@ func (SetFiring) Type() string { return "set_firing" }
 
 // Firing returns the record of an alert, if it fires.
 func (v *View) Firing(app api.AppName, alert string) (*Firing, bool) {
-	return v.firing.Get(string(app) + "/" + alert)
+	return table.Get(v.firing, string(app)+"/"+alert)
 }
 
 // AllFiring iterates over the alerts that fire.
-func (v *View) AllFiring() iter.Seq[*Firing] { return v.firing.Values("") }
+func (v *View) AllFiring() iter.Seq[*Firing] { return table.Values(v.firing, "") }
 
 func (c *change) setFiring(cmd SetFiring) *api.Error {
 	f := cmd.Firing

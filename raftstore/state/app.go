@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // CreateApp fails with CodeConflict when the name is taken.
@@ -21,13 +22,13 @@ func (DeleteApp) Type() string { return "delete_app" }
 type appCommand interface{ changeApp(c *change) *api.Error }
 
 // App returns an app.
-func (v *View) App(name api.AppName) (*api.App, bool) { return v.apps.Get(string(name)) }
+func (v *View) App(name api.AppName) (*api.App, bool) { return table.Get(v.apps, string(name)) }
 
 // Apps iterates over all apps.
-func (v *View) Apps() iter.Seq[*api.App] { return v.apps.Values("") }
+func (v *View) Apps() iter.Seq[*api.App] { return table.Values(v.apps, "") }
 
 // AppNames returns the names of all apps.
-func (v *View) AppNames() []string { return v.apps.Keys() }
+func (v *View) AppNames() []string { return table.Keys(v.apps) }
 
 // saveApp stores an app.
 func (c *change) saveApp(a api.App) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // A backup of a whole app has no record of its own. It is the backups of databases and volumes with the same
@@ -58,13 +59,13 @@ func (v *View) AppBackups(app api.AppName) (all []api.AppBackup) {
 		all[i].Members = append(all[i].Members, part)
 		all[i].Status = all[i].Worst()
 	}
-	for b := range v.backups.Values(string(app) + "/") {
+	for b := range table.Values(v.backups, string(app)+"/") {
 		if b.Set != nil {
 			add(b.Set, api.AppBackup{Author: b.Author, Created: b.Created}, api.BackupPart{
 				ID: b.ID, Service: b.Resource.Service(), Type: b.Type, Status: b.Status, Message: b.Message, Size: b.Dump})
 		}
 	}
-	for r := range v.volumes.Values(string(app) + "/") {
+	for r := range table.Values(v.volumes, string(app)+"/") {
 		for _, b := range r.Backups {
 			if b.Set != nil {
 				add(b.Set, api.AppBackup{Author: b.Author, Created: b.Created}, api.BackupPart{

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // DeletedApp is a deleted app, with everything that is needed to restore it.
@@ -43,14 +44,14 @@ func (d *DeletedApp) Directories() []Directory {
 }
 
 // DeletedApps iterates over the deleted apps that can be restored, by ID.
-func (v *View) DeletedApps() iter.Seq[*DeletedApp] { return v.deletedApps.Values("") }
+func (v *View) DeletedApps() iter.Seq[*DeletedApp] { return table.Values(v.deletedApps, "") }
 
 // DeletedApp returns a deleted app by its ID.
-func (v *View) DeletedApp(id string) (*DeletedApp, bool) { return v.deletedApps.Get(id) }
+func (v *View) DeletedApp(id string) (*DeletedApp, bool) { return table.Get(v.deletedApps, id) }
 
 // DeletedAppsNamed iterates over the deleted apps that had a name.
 func (v *View) DeletedAppsNamed(app api.AppName) iter.Seq[*DeletedApp] {
-	return v.deletedApps.Values(string(app) + ".")
+	return table.Values(v.deletedApps, string(app)+".")
 }
 
 // VolumeDir is the directory of an app's volumes on a node.

@@ -164,7 +164,7 @@ func (v *View) keptByRenamed(dir string) bool {
 
 // renaming is one call of RenameApp.
 type renaming struct {
-	*change
+	change *change
 	RenameApp
 	from, to api.AppName
 	// overtaken means that the app has got a build or a secret since the command was made.
@@ -231,99 +231,99 @@ func (r *renaming) moveReleases() {
 			image.Repository = string(r.moved(api.AppName(image.Repository)))
 			b.Images[name] = image
 		}
-		r.eraseBuild(old)
-		r.saveBuild(b)
+		r.change.eraseBuild(old)
+		r.change.saveBuild(b)
 	}
-	for _, old := range slices.Collect(r.Releases(r.from)) {
+	for _, old := range slices.Collect(r.change.Releases(r.from)) {
 		release := *old
 		release.App = r.to
-		drop(r.change, &r.releasesOf, releaseKey(old))
-		r.saveRelease(release)
+		drop(r.change, &r.change.releasesOf, releaseKey(old))
+		r.change.saveRelease(release)
 	}
-	for _, old := range slices.Collect(r.Deployments(r.from)) {
+	for _, old := range slices.Collect(r.change.Deployments(r.from)) {
 		d := *old
 		d.App = r.to
-		r.eraseDeployment(old)
-		r.saveDeployment(d)
+		r.change.eraseDeployment(old)
+		r.change.saveDeployment(d)
 	}
-	r.eraseProposals(r.from)
+	r.change.eraseProposals(r.from)
 }
 
 func (r *renaming) moveWork() {
-	for _, p := range slices.Collect(r.ProcessesOfApp(r.from)) {
-		r.eraseProcess(p)
+	for _, p := range slices.Collect(r.change.ProcessesOfApp(r.from)) {
+		r.change.eraseProcess(p)
 	}
-	for _, old := range slices.Collect(r.Services(r.from)) {
+	for _, old := range slices.Collect(r.change.Services(r.from)) {
 		s := *old
 		s.Key.App = r.to
-		r.eraseService(old.Key)
-		r.saveService(s)
+		r.change.eraseService(old.Key)
+		r.change.saveService(s)
 	}
-	for _, old := range slices.Collect(r.Timers(r.from)) {
+	for _, old := range slices.Collect(r.change.Timers(r.from)) {
 		t := *old
 		t.App = r.to
-		r.eraseTimer(old)
-		r.saveTimer(t)
+		r.change.eraseTimer(old)
+		r.change.saveTimer(t)
 	}
-	for _, old := range slices.Collect(r.Jobs(r.from)) {
+	for _, old := range slices.Collect(r.change.Jobs(r.from)) {
 		j := *old
 		j.App = r.to
-		r.eraseJob(old)
-		r.saveJob(j)
+		r.change.eraseJob(old)
+		r.change.saveJob(j)
 	}
 }
 
 func (r *renaming) moveData() {
-	for _, old := range r.Volumes(r.from) {
+	for _, old := range r.change.Volumes(r.from) {
 		r.overtaken = r.overtaken || old.Restoring() || old.Moving() || old.BackingUp() != nil
 		record := *old
 		record.App = r.to
-		r.eraseVolume(old)
-		r.saveVolume(record)
+		r.change.eraseVolume(old)
+		r.change.saveVolume(record)
 	}
-	for _, old := range r.Backups(r.from, "") {
+	for _, old := range r.change.Backups(r.from, "") {
 		r.overtaken = r.overtaken || old.Status == api.BackupRunning
 		b := *old
 		b.App = r.to
 		if b.Elsewhere != "" {
 			b.File = BackupFile(old)
 		}
-		r.eraseBackup(old)
-		r.saveBackup(b)
+		r.change.eraseBackup(old)
+		r.change.saveBackup(b)
 	}
 }
 
 // moveOutside moves what connects the app with others: its repository, channels, log drains and clones.
 func (r *renaming) moveOutside() {
-	if old, ok := r.GitConnection(r.from); ok {
+	if old, ok := r.change.GitConnection(r.from); ok {
 		g := *old
 		g.App, g.Sealed = r.to, r.resealed(g.Sealed)
-		dropAll(r.change, &r.gitRuns, string(r.to)+"/") // of a deleted app
-		for _, known := range r.GitRuns(r.from) {
+		dropAll(r.change, &r.change.gitRuns, string(r.to)+"/") // of a deleted app
+		for _, known := range r.change.GitRuns(r.from) {
 			run := *known
 			run.App, run.Target = r.to, r.moved(run.Target)
-			r.saveGitRun(run)
+			r.change.saveGitRun(run)
 		}
-		drop(r.change, &r.gitConnections, string(r.from))
-		dropAll(r.change, &r.gitRuns, string(r.from)+"/")
-		dropAll(r.change, &r.pulls, string(r.from)+"/")
-		r.saveConnection(g)
+		drop(r.change, &r.change.gitConnections, string(r.from))
+		dropAll(r.change, &r.change.gitRuns, string(r.from)+"/")
+		dropAll(r.change, &r.change.pulls, string(r.from)+"/")
+		r.change.saveConnection(g)
 	}
-	for _, channel := range r.channelsToKeep(r.from) {
+	for _, channel := range r.change.channelsToKeep(r.from) {
 		channel.App, channel.Sealed = r.to, r.resealed(channel.Sealed)
-		r.saveChannel(channel)
+		r.change.saveChannel(channel)
 	}
-	r.eraseAlerts(r.from)
-	for _, old := range slices.Collect(r.Drains()) {
+	r.change.eraseAlerts(r.from)
+	for _, old := range slices.Collect(r.change.Drains()) {
 		if d := *old; d.App == r.from {
-			d.App, d.Version = r.to, r.index
-			r.saveDrain(d)
+			d.App, d.Version = r.to, r.change.index
+			r.change.saveDrain(d)
 		}
 	}
-	for _, old := range slices.Collect(r.Apps()) {
+	for _, old := range slices.Collect(r.change.Apps()) {
 		if clone := *old; clone.Origin == r.from {
 			clone.Origin = r.to
-			r.saveApp(clone)
+			r.change.saveApp(clone)
 		}
 	}
 }
@@ -341,32 +341,32 @@ func (r *renaming) moveRights(a *api.App) {
 		*names = slices.Compact(slices.Sorted(slices.Values(*names)))
 		return true
 	}
-	r.changeGrants(func(_ *Token, g *Grant) bool { return follow(&g.Apps, &g.Lives) })
-	for _, old := range slices.Collect(r.LoginRules()) {
+	r.change.changeGrants(func(_ *Token, g *Grant) bool { return follow(&g.Apps, &g.Lives) })
+	for _, old := range slices.Collect(r.change.LoginRules()) {
 		if rule := *old; follow(&rule.Apps, &rule.Lives) {
-			put(r.change, &r.loginRules, rule.Name, &rule)
+			put(r.change, &r.change.loginRules, rule.Name, &rule)
 		}
 	}
 }
 
 // moveHosts keeps the host names of the app with it, so that no other app that asks for one gets it.
 func (r *renaming) moveHosts() {
-	for _, old := range slices.Collect(r.AddedDomains(r.from)) {
+	for _, old := range slices.Collect(r.change.AddedDomains(r.from)) {
 		d := *old
 		d.App = r.to
-		r.eraseDomain(old)
-		r.saveDomain(d)
+		r.change.eraseDomain(old)
+		r.change.saveDomain(d)
 	}
-	for _, old := range slices.Collect(r.Hosts()) {
+	for _, old := range slices.Collect(r.change.Hosts()) {
 		h := *old
 		h.App, h.To, h.Asks = r.moved(h.App), r.moved(h.To), slices.Clone(h.Asks)
 		for i := range h.Asks {
 			h.Asks[i] = r.moved(h.Asks[i])
 		}
 		if old.App == r.from || old.To == r.from || slices.Contains(old.Asks, r.from) {
-			r.saveHost(h)
+			r.change.saveHost(h)
 		}
 	}
-	r.settleApp(r.to)
-	r.changeTable()
+	r.change.settleApp(r.to)
+	r.change.changeTable()
 }

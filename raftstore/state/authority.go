@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // Authority is a CA of the rack. Its key is encrypted with the servers' keyring. To replace a
@@ -53,7 +54,7 @@ func (h *Holding) Equal(other *Holding) bool {
 }
 
 // Authorities returns the CAs that machines trust, by fingerprint.
-func (v *View) Authorities() iter.Seq[*Authority] { return v.authorities.Values("") }
+func (v *View) Authorities() iter.Seq[*Authority] { return table.Values(v.authorities, "") }
 
 // Authority returns the CA that signs; false while the rack is being created.
 func (v *View) Authority() (*Authority, bool) {
@@ -67,7 +68,7 @@ func (v *View) Authority() (*Authority, bool) {
 
 // AuthorityWith returns the CA with a fingerprint.
 func (v *View) AuthorityWith(fingerprint string) (*Authority, bool) {
-	return v.authorities.Get(fingerprint)
+	return table.Get(v.authorities, fingerprint)
 }
 
 // Replacing returns the new and the old CA during a replacement; false if there is none.
@@ -93,7 +94,7 @@ func (v *View) Replacing() (comes, goes *Authority, ok bool) {
 }
 
 // Holding returns the last report of a machine, "node/<id>" or "server/<id>".
-func (v *View) Holding(machine string) (*Holding, bool) { return v.holdings.Get(machine) }
+func (v *View) Holding(machine string) (*Holding, bool) { return table.Get(v.holdings, machine) }
 
 // Trusted returns the fingerprints of the CAs that machines should trust, sorted.
 func (v *View) Trusted() []string {

@@ -39,16 +39,16 @@ func (v *View) Backups(app api.AppName, service api.ServiceName) []*api.Backup {
 	if service != "" {
 		prefix += string(service) + "/"
 	}
-	return slices.SortedStableFunc(v.backups.Values(prefix), func(a, b *api.Backup) int {
+	return slices.SortedStableFunc(table.Values(v.backups, prefix), func(a, b *api.Backup) int {
 		return b.Created.Compare(a.Created)
 	})
 }
 
 // AllBackups iterates over the backups of all apps that exist.
-func (v *View) AllBackups() iter.Seq[*api.Backup] { return v.backups.Values("") }
+func (v *View) AllBackups() iter.Seq[*api.Backup] { return table.Values(v.backups, "") }
 
 // Backup returns a backup by its BackupName.
-func (v *View) Backup(name string) (*api.Backup, bool) { return v.backups.Get(name) }
+func (v *View) Backup(name string) (*api.Backup, bool) { return table.Get(v.backups, name) }
 
 // BackupsOpen iterates over the backups that are being made or tried again.
 func (v *View) BackupsOpen() iter.Seq[*api.Backup] { return table.Joined(v.backupsOpen, "", v.backups) }

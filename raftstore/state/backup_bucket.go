@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // BackupStore is the bucket outside the rack that gets every backup. The secret key is encrypted with the servers'
@@ -62,10 +63,10 @@ func (DropLeftovers) Type() string     { return "drop_leftovers" }
 const theStore = "store"
 
 // BackupStore returns the bucket that gets every backup.
-func (v *View) BackupStore() (*BackupStore, bool) { return v.backupStore.Get(theStore) }
+func (v *View) BackupStore() (*BackupStore, bool) { return table.Get(v.backupStore, theStore) }
 
 // Leftovers iterates over the backups that have to be deleted from a bucket.
-func (v *View) Leftovers() iter.Seq[*Leftover] { return v.leftovers.Values("") }
+func (v *View) Leftovers() iter.Seq[*Leftover] { return table.Values(v.leftovers, "") }
 
 // BackupsToStore returns the backups that belong in the bucket. From FormatVolumes on, those of apps that can be
 // undeleted are among them.

@@ -41,11 +41,11 @@ func (StartBuild) Type() string  { return "start_build" }
 func (EndBuild) Type() string    { return "end_build" }
 
 // Build returns a build.
-func (v *View) Build(id api.BuildID) (*api.Build, bool) { return v.builds.Get(string(id)) }
+func (v *View) Build(id api.BuildID) (*api.Build, bool) { return table.Get(v.builds, string(id)) }
 
 // Builds iterates over the builds of an app, newest first.
 func (v *View) Builds(app api.AppName) iter.Seq[*api.Build] {
-	return v.buildsOf.Values(string(app) + "\x00")
+	return table.Values(v.buildsOf, string(app)+"\x00")
 }
 
 // SourceBuilds is Builds without those that make the image of a job, or fetch an update.

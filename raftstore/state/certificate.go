@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // CertificatesMax returns the maximum number of certificates. Every router has all of them.
@@ -140,11 +141,11 @@ const (
 )
 
 // Certificates iterates over the certificates, by ID.
-func (v *View) Certificates() iter.Seq[*Certificate] { return v.certificates.Values("") }
+func (v *View) Certificates() iter.Seq[*Certificate] { return table.Values(v.certificates, "") }
 
 // Certificate returns a certificate.
 func (v *View) Certificate(id string) (*Certificate, bool) {
-	return v.certificates.Get(id)
+	return table.Get(v.certificates, id)
 }
 
 // NewToCA reports whether the present CA has signed nothing for a name yet. CAs limit such orders, and not renewals.
@@ -154,25 +155,25 @@ func (v *View) NewToCA(r *Certificate) bool {
 }
 
 // CertificateIDs returns the IDs of all certificates.
-func (v *View) CertificateIDs() []string { return v.certificates.Keys() }
+func (v *View) CertificateIDs() []string { return table.Keys(v.certificates) }
 
 // Challenges returns the open questions of CAs about a host name.
 func (v *View) Challenges(host string) []api.Challenge {
-	if q, ok := v.challenges.Get(host); ok {
+	if q, ok := table.Get(v.challenges, host); ok {
 		return q.List
 	}
 	return nil
 }
 
 // TicketKeys returns the keys for the tickets of TLS sessions.
-func (v *View) TicketKeys() (*TicketKeys, bool) { return v.ticketKeys.Get(theTicketKeys) }
+func (v *View) TicketKeys() (*TicketKeys, bool) { return table.Get(v.ticketKeys, theTicketKeys) }
 
 // certifyTable adds to a route table what routers need for certificates.
 func (v *View) certifyTable(t *api.RouteTable) {
 	if k, ok := v.TicketKeys(); ok {
 		t.Certificates = append(t.Certificates, api.CertificateVersion{ID: api.TicketKeysID, Version: k.Version})
 	}
-	for q := range v.challenges.Values("") {
+	for q := range table.Values(v.challenges, "") {
 		t.Challenges = append(t.Challenges, q.List...)
 	}
 	for r := range v.Certificates() {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // Certifier is the CA outside the rack that signs certificates, and the rack's account there.
@@ -33,15 +34,15 @@ type DNSProvider struct {
 }
 
 // Certifier returns the CA that signs certificates.
-func (v *View) Certifier() (*Certifier, bool) { return v.certifier.Get(theCertifier) }
+func (v *View) Certifier() (*Certifier, bool) { return table.Get(v.certifier, theCertifier) }
 
 // DNSProvider returns a DNS provider.
 func (v *View) DNSProvider(name string) (*DNSProvider, bool) {
-	return v.dnsProviders.Get(name)
+	return table.Get(v.dnsProviders, name)
 }
 
 // DNSProviders iterates over the DNS providers, by name.
-func (v *View) DNSProviders() iter.Seq[*DNSProvider] { return v.dnsProviders.Values("") }
+func (v *View) DNSProviders() iter.Seq[*DNSProvider] { return table.Values(v.dnsProviders, "") }
 
 func (c *change) saveCertifier(r Certifier) { put(c, &c.certifier, theCertifier, &r) }
 

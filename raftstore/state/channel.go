@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // The most channels of the rack itself, and of each app and team.
@@ -41,22 +42,24 @@ func (RemoveChannel) Type() string { return "remove_channel" }
 func channelKey(k api.ChannelKey) string { return k.Owner() + "/" + k.Name + "/" }
 
 // Channel returns a channel.
-func (v *View) Channel(k api.ChannelKey) (*Channel, bool) { return v.channels.Get(channelKey(k)) }
+func (v *View) Channel(k api.ChannelKey) (*Channel, bool) {
+	return table.Get(v.channels, channelKey(k))
+}
 
 // Channels iterates over all channels, those of the rack first.
-func (v *View) Channels() iter.Seq[*Channel] { return v.channels.Values("") }
+func (v *View) Channels() iter.Seq[*Channel] { return table.Values(v.channels, "") }
 
 // HasChannels reports whether the rack or an app has a channel.
-func (v *View) HasChannels() bool { return v.channels.Len() > 0 }
+func (v *View) HasChannels() bool { return table.Len(v.channels) > 0 }
 
 // ChannelsOf iterates over the channels of an app, or with "" over those of the rack.
 func (v *View) ChannelsOf(app api.AppName) iter.Seq[*Channel] {
-	return v.channels.Values(string(app) + "/")
+	return table.Values(v.channels, string(app)+"/")
 }
 
 // ChannelsBeside iterates over the channels with the owner of a key.
 func (v *View) ChannelsBeside(k api.ChannelKey) iter.Seq[*Channel] {
-	return v.channels.Values(k.Owner() + "/")
+	return table.Values(v.channels, k.Owner()+"/")
 }
 
 // channelsFor returns the channels that hear of an app: those of the rack, its own, and those of its team.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // OutboxMax is how many messages wait for one channel. A new one displaces the oldest.
@@ -54,7 +55,7 @@ func (NoteDelivery) Type() string { return "note_delivery" }
 
 // Incidents iterates over the incidents of a channel.
 func (v *View) Incidents(k api.ChannelKey) iter.Seq[*Incident] {
-	return v.incidents.Values(channelKey(k))
+	return table.Values(v.incidents, channelKey(k))
 }
 
 // NextMessage returns the oldest message in the outbox of a channel.
@@ -64,7 +65,7 @@ func (v *View) NextMessage(k api.ChannelKey) (*api.Message, bool) {
 }
 
 func (v *View) oldestMessage(k api.ChannelKey) (string, *api.Message) {
-	for key, m := range v.outbox.All(channelKey(k)) {
+	for key, m := range table.All(v.outbox, channelKey(k)) {
 		return key, m
 	}
 	return "", nil

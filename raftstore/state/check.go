@@ -6,6 +6,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state/processes"
+	"slipway/raftstore/state/table"
 )
 
 // Check returns every violated invariant of the view, one sentence each. Tests, the simulator and chaos runs use it.
@@ -73,7 +74,7 @@ func (c *checker) process(p *api.Process) {
 
 // listed checks that a process is in the process sets that it belongs to, and in no others.
 func (c *checker) listed(p *api.Process) {
-	of, _ := c.v.processesOf.Get(p.Key().String())
+	of, _ := table.Get(c.v.processesOf, p.Key().String())
 	c.assigned(p)
 	for _, in := range []struct {
 		name   string
@@ -113,13 +114,13 @@ func (c *checker) assigned(p *api.Process) {
 
 // indexes compares the indexes with the records that they are derived from.
 func (c *checker) indexes() {
-	for key, t := range c.v.tallies.All("") {
+	for key, t := range table.All(c.v.tallies, "") {
 		if t.count != c.tallied[key] {
 			c.say("%q: %d copies are alive, the tally has %d", key, c.tallied[key], t.count)
 		}
 	}
 	c.members -= c.v.pending.Len()
-	for r := range c.v.processesOf.Values("") {
+	for r := range table.Values(c.v.processesOf, "") {
 		c.members -= r.Len()
 	}
 	c.members -= c.v.used.Sum(func(u *usage) int { return u.live.Len() })
@@ -141,8 +142,8 @@ func (c *checker) indexes() {
 }
 
 func (c *checker) nodes() {
-	if n := c.v.nodeByID.Sum(func(*api.Node) int { return 1 }); n != c.v.nodes.Len() {
-		c.say("the rack has %d nodes, their index has %d", c.v.nodes.Len(), n)
+	if n := c.v.nodeByID.Sum(func(*api.Node) int { return 1 }); n != table.Len(c.v.nodes) {
+		c.say("the rack has %d nodes, their index has %d", table.Len(c.v.nodes), n)
 	}
 	for n := range c.v.Nodes() {
 		if indexed, _ := c.v.Node(n.ID); indexed != n {

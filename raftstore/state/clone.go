@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // Clone is the operation that makes an app like another one. It stays for a while after its end, also if the app is
@@ -79,10 +80,10 @@ func (EndClone) Type() string   { return "end_clone" }
 func (DropClone) Type() string  { return "drop_clone" }
 
 // Clone returns a clone.
-func (v *View) Clone(id api.OperationID) (*Clone, bool) { return v.clones.Get(string(id)) }
+func (v *View) Clone(id api.OperationID) (*Clone, bool) { return table.Get(v.clones, string(id)) }
 
 // Clones iterates over all clones, also those that have ended.
-func (v *View) Clones() iter.Seq[*Clone] { return v.clones.Values("") }
+func (v *View) Clones() iter.Seq[*Clone] { return table.Values(v.clones, "") }
 
 func (c *change) saveClone(clone Clone) {
 	put(c, &c.clones, string(clone.ID), &clone)

@@ -35,12 +35,12 @@ func (UpdateDeployment) Type() string { return "update_deployment" }
 
 // Deployment returns a deployment.
 func (v *View) Deployment(id api.DeploymentID) (*api.Deployment, bool) {
-	return v.deployments.Get(string(id))
+	return table.Get(v.deployments, string(id))
 }
 
 // Deployments iterates over the deployments of an app, newest first.
 func (v *View) Deployments(app api.AppName) iter.Seq[*api.Deployment] {
-	return v.deploymentsOf.Values(string(app) + "\x00")
+	return table.Values(v.deploymentsOf, string(app)+"\x00")
 }
 
 // DeploymentsOpen iterates over the deployments that have not ended.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // AddedDomain is a host name that an app asks for without a release. Host says who owns it. These names are in no
@@ -38,18 +39,18 @@ func (RemoveDomains) Type() string { return "remove_domains" }
 
 // AddedDomain returns a host name that was added to an app.
 func (v *View) AddedDomain(app api.AppName, host string) (*AddedDomain, bool) {
-	return v.domains.Get(string(app) + "/" + host)
+	return table.Get(v.domains, string(app)+"/"+host)
 }
 
 // AddedDomains iterates over the host names that were added to an app, by name.
 func (v *View) AddedDomains(app api.AppName) iter.Seq[*AddedDomain] {
-	return v.domains.Values(string(app) + "/")
+	return table.Values(v.domains, string(app)+"/")
 }
 
 // domainTable adds to a route table the added host names that their apps own.
 func (v *View) domainTable(t *api.RouteTable) {
 	at := map[api.ServiceKey]int{}
-	for d := range v.domains.Values("") {
+	for d := range table.Values(v.domains, "") {
 		if !v.ServesHost(d.App, d.Host) {
 			continue
 		}
@@ -87,13 +88,13 @@ func (c *change) addDomains(cmd AddDomains) *api.Error {
 	if conflict := c.FirstConflict(a.Name, cmd.Hosts); conflict != nil {
 		return conflict.APIError(&c.View, a.Name, nil)
 	}
-	before := c.domains.Len()
+	before := table.Len(c.domains)
 	c.event("domain.added", a.Name, cmd.Key.String(), someHosts(cmd.Hosts))
 	for _, host := range cmd.Hosts {
 		c.saveDomain(AddedDomain{App: a.Name, Host: host, Service: cmd.Key.Service, Added: c.at})
 		c.lookAgain(host)
 	}
-	if now := c.domains.Len(); now > api.AddedDomainsMax && now > before {
+	if now := table.Len(c.domains); now > api.AddedDomainsMax && now > before {
 		return api.Errorf(api.CodeExhausted,
 			"the rack would have %d added domains, the limit is %d; nothing was added: remove some with slipway domains remove",
 			now, api.AddedDomainsMax)

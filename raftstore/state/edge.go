@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // AddressesMax is the maximum number of floating addresses, and that of DNS names.
@@ -54,16 +55,16 @@ func (ReportEdge) Type() string    { return "report_edge" }
 type edgeCommand interface{ changeEdge(*change) *api.Error }
 
 // Floating returns a floating address.
-func (v *View) Floating(addr string) (*api.FloatingAddress, bool) { return v.floating.Get(addr) }
+func (v *View) Floating(addr string) (*api.FloatingAddress, bool) { return table.Get(v.floating, addr) }
 
 // AllFloating iterates over the floating addresses.
-func (v *View) AllFloating() iter.Seq[*api.FloatingAddress] { return v.floating.Values("") }
+func (v *View) AllFloating() iter.Seq[*api.FloatingAddress] { return table.Values(v.floating, "") }
 
 // DNSName returns a name whose records follow the routers.
-func (v *View) DNSName(name string) (*api.DNSName, bool) { return v.dnsNames.Get(name) }
+func (v *View) DNSName(name string) (*api.DNSName, bool) { return table.Get(v.dnsNames, name) }
 
 // DNSNames iterates over the names whose records follow the routers.
-func (v *View) DNSNames() iter.Seq[*api.DNSName] { return v.dnsNames.Values("") }
+func (v *View) DNSNames() iter.Seq[*api.DNSName] { return table.Values(v.dnsNames, "") }
 
 // edgeTable adds the floating addresses and the draining nodes to a route table.
 func (v *View) edgeTable(t *api.RouteTable) {
@@ -73,7 +74,7 @@ func (v *View) edgeTable(t *api.RouteTable) {
 	for f := range v.AllFloating() {
 		t.Floating = append(t.Floating, *f)
 	}
-	t.Watched = v.dnsNames.Len() > 0
+	t.Watched = table.Len(v.dnsNames) > 0
 	for n := range v.Nodes() {
 		if n.Draining {
 			t.DrainingNodes = append(t.DrainingNodes, n.ID)
@@ -93,7 +94,7 @@ func (cmd PutFloating) changeEdge(c *change) *api.Error {
 	f := api.FloatingAddress{Addr: cmd.Addr, Added: c.at}
 	if old, known := c.Floating(cmd.Addr); known {
 		f = *old
-	} else if c.floating.Len() >= AddressesMax {
+	} else if table.Len(c.floating) >= AddressesMax {
 		return tooManyAddresses("floating addresses")
 	}
 	if f.Pool == cmd.Pool {
@@ -161,7 +162,7 @@ func (cmd PutDNSName) changeEdge(c *change) *api.Error {
 	name.Version, name.NameRecords = c.Index(), api.NameRecords{}
 	if old, known := c.DNSName(name.Name); known {
 		name.NameRecords = old.NameRecords
-	} else if c.dnsNames.Len() >= AddressesMax {
+	} else if table.Len(c.dnsNames) >= AddressesMax {
 		return tooManyAddresses("DNS names")
 	}
 	put(c, &c.dnsNames, name.Name, &name)
@@ -209,7 +210,8 @@ func (cmd RemoveAddress) changeEdge(c *change) *api.Error {
 		}
 		c.event("address.deleted", "", cmd.Address, "no node has it any more")
 	} else {
-		return api.NotFoundSee("address", cmd.Address, append(c.floating.Keys(), c.dnsNames.Keys()...), "slipway addresses")
+		known := append(table.Keys(c.floating), table.Keys(c.dnsNames)...)
+		return api.NotFoundSee("address", cmd.Address, known, "slipway addresses")
 	}
 	c.changeTable()
 	return nil

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // event adds an event, for people to read.
@@ -41,7 +42,7 @@ func (v *View) EventsDeletedAfter(after uint64) bool {
 
 // Events returns the events that are kept, oldest first.
 func (v *View) Events() []*api.Event {
-	out := make([]*api.Event, 0, v.audit.Len()+v.history.Len())
+	out := make([]*api.Event, 0, table.Len(v.audit)+table.Len(v.history))
 	for _, e := range v.numberedEvents() {
 		out = append(out, e)
 	}
@@ -61,8 +62,8 @@ func (v *View) LastEvent(kind, object string) (last *api.Event) {
 // numberedEvents iterates over the events of both kinds with their keys, oldest first.
 func (v *View) numberedEvents() iter.Seq2[string, *api.Event] {
 	return func(yield func(string, *api.Event) bool) {
-		keys, events := v.audit.Keys(), slices.Collect(v.audit.Values(""))
-		for key, e := range v.history.All("") {
+		keys, events := table.Keys(v.audit), slices.Collect(table.Values(v.audit, ""))
+		for key, e := range table.All(v.history, "") {
 			for ; len(keys) > 0 && keys[0] < key; keys, events = keys[1:], events[1:] {
 				if !yield(keys[0], events[0]) {
 					return

@@ -27,10 +27,10 @@ type eventGroups struct{ audit, history eventGroup }
 // groupEvents counts the events of a view.
 func groupEvents(v *View) *eventGroups {
 	s := &eventGroups{}
-	for key, e := range v.audit.All("") {
+	for key, e := range table.All(v.audit, "") {
 		s.audit.add(key, e, true)
 	}
-	for key, e := range v.history.All("") {
+	for key, e := range table.All(v.history, "") {
 		s.history.add(key, e, false)
 	}
 	return s
@@ -56,7 +56,7 @@ func (c *change) eventsOf(byUser bool, groups *eventGroups) eventKind {
 func (k eventKind) keep(e api.Event) {
 	if k.c.format >= FormatApart {
 		k.makeRoom(&e)
-	} else if k.all.Len() >= EventsKept {
+	} else if table.Len(*k.all) >= EventsKept {
 		k.removeOldestOf(k.groupsOf(k.oldest()))
 	}
 	e.Message = cutMessage(e.Message)
@@ -72,10 +72,10 @@ func (k eventKind) makeRoom(e *api.Event) {
 	if owner, series := k.groupsOf(e); series != nil && series.events >= EventsKept {
 		k.removeOldestOf(owner, series)
 	}
-	for aged := 0; aged < 2 && k.all.Len() >= EventsKept && e.At.Sub(k.oldest().At) > k.age; aged++ {
+	for aged := 0; aged < 2 && table.Len(*k.all) >= EventsKept && e.At.Sub(k.oldest().At) > k.age; aged++ {
 		k.removeOldestOf(k.groupsOf(k.oldest()))
 	}
-	if k.all.Len() >= eventsMax {
+	if table.Len(*k.all) >= eventsMax {
 		owner := k.richest()
 		k.removeOldestOf(owner, owner.largest())
 	}
@@ -101,12 +101,12 @@ func (k eventKind) groupsOf(e *api.Event) (owner, series *eventGroup) {
 }
 
 func (k eventKind) oldest() *api.Event {
-	e, _ := k.all.First()
+	e, _ := table.First(*k.all)
 	return e
 }
 
 func (k eventKind) removeOldestOf(owner, series *eventGroup) {
-	k.all.Delete(k.c.tx, series.keys[0])
+	table.Delete(k.all, k.c.tx, series.keys[0])
 	series.keys = series.keys[1:]
 	owner.shrink(series)
 	k.owners.shrink(owner)

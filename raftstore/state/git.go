@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // GitHost is a server with repositories.
@@ -95,26 +96,26 @@ func (NoteGit) Type() string       { return "note_git" }
 type gitCommand interface{ changeGit(*change) *api.Error }
 
 // GitHost returns a git host.
-func (v *View) GitHost(name string) (*GitHost, bool) { return v.gitHosts.Get(name) }
+func (v *View) GitHost(name string) (*GitHost, bool) { return table.Get(v.gitHosts, name) }
 
 // GitHosts iterates over all git hosts.
-func (v *View) GitHosts() iter.Seq[*GitHost] { return v.gitHosts.Values("") }
+func (v *View) GitHosts() iter.Seq[*GitHost] { return table.Values(v.gitHosts, "") }
 
 // FindGitHost is GitHost with an error that suggests another.
 func (v *View) FindGitHost(name string) (*GitHost, *api.Error) {
 	if h, ok := v.GitHost(name); ok {
 		return h, nil
 	}
-	return nil, api.NotFoundSee("git host", name, v.gitHosts.Keys(), "slipway git hosts")
+	return nil, api.NotFoundSee("git host", name, table.Keys(v.gitHosts), "slipway git hosts")
 }
 
 // GitConnection returns the connection under the name of an app, also if it has ended. See Connected.
 func (v *View) GitConnection(app api.AppName) (*GitConnection, bool) {
-	return v.gitConnections.Get(string(app))
+	return table.Get(v.gitConnections, string(app))
 }
 
 // GitConnections iterates over all connections, also those that have ended.
-func (v *View) GitConnections() iter.Seq[*GitConnection] { return v.gitConnections.Values("") }
+func (v *View) GitConnections() iter.Seq[*GitConnection] { return table.Values(v.gitConnections, "") }
 
 // Connected returns the connection of an app, or an error if it has none or that has ended.
 func (v *View) Connected(app api.AppName) (*GitConnection, *api.Error) {

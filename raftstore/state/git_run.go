@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // gitRunsKept is how many runs of a connection are kept, in addition to those that are still needed.
@@ -49,18 +50,18 @@ func gitRunKey(app api.AppName, number int) string {
 
 // GitRun returns a run.
 func (v *View) GitRun(app api.AppName, number int) (*api.GitRun, bool) {
-	return v.gitRuns.Get(gitRunKey(app, number))
+	return table.Get(v.gitRuns, gitRunKey(app, number))
 }
 
 // GitRuns returns the runs of an app and of its previews, newest first.
 func (v *View) GitRuns(app api.AppName) []*api.GitRun {
-	return slices.Collect(v.gitRuns.Values(string(app) + "/"))
+	return slices.Collect(table.Values(v.gitRuns, string(app)+"/"))
 }
 
 // LastGitRun returns the newest run of a pull request, or with 0 of the app itself; nil if there is none. A commit
 // that asks to be skipped does not count.
 func (v *View) LastGitRun(app api.AppName, pull int) *api.GitRun {
-	for r := range v.gitRuns.Values(string(app) + "/") {
+	for r := range table.Values(v.gitRuns, string(app)+"/") {
 		if r.Pull == pull && !r.Skip {
 			return r
 		}
@@ -72,7 +73,7 @@ func (v *View) LastGitRun(app api.AppName, pull int) *api.GitRun {
 func (v *View) DeployedGitRun(app api.AppName) *api.GitRun {
 	if a, ok := v.App(app); ok {
 		release, _ := v.Release(a.Release)
-		for r := range v.gitRuns.Values(string(app) + "/") {
+		for r := range table.Values(v.gitRuns, string(app)+"/") {
 			if release != nil && r.Build == release.Build {
 				return r
 			}

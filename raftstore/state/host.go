@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // Host is a host name that releases ask for, and the one app that owns it. The addresses of an app under the rack's
@@ -32,10 +33,10 @@ func hostKey(host string) string {
 }
 
 // Hosts iterates over the names that have a record, sorted by domain.
-func (v *View) Hosts() iter.Seq[*Host] { return v.hosts.Values("") }
+func (v *View) Hosts() iter.Seq[*Host] { return table.Values(v.hosts, "") }
 
 // HostRecord returns the record of a name, if it has one.
-func (v *View) HostRecord(name string) (*Host, bool) { return v.hosts.Get(hostKey(name)) }
+func (v *View) HostRecord(name string) (*Host, bool) { return table.Get(v.hosts, hostKey(name)) }
 
 // Host returns the owner of a name and the apps that ask for it, whether or not it has a record.
 func (v *View) Host(name string) Host {
@@ -199,7 +200,7 @@ func (v *View) OtherOwner(app api.AppName, host string) (owner api.AppName, name
 		return "", ""
 	}
 	below := hostKey(parent) + "."
-	for key, h := range v.hosts.All(below) {
+	for key, h := range table.All(v.hosts, below) {
 		if !strings.Contains(key[len(below):], ".") && h.App != "" && h.App != app {
 			return h.App, h.Name
 		}
@@ -224,7 +225,7 @@ func (v *View) CheckAddresses(app api.AppName) *api.Error {
 	if err := v.checkConsoleHost(address); err != nil {
 		return err
 	}
-	for key, h := range v.hosts.All(hostKey(address)) {
+	for key, h := range table.All(v.hosts, hostKey(address)) {
 		if rest := key[len(hostKey(address)):]; (rest == "" || rest[0] == '.') && h.App != "" && h.App != app {
 			return api.Errorf(api.CodeConflict,
 				"app %s would answer at %s, and host %s belongs to app %s: choose another name, or take the host out of the manifest of app %s and deploy that first",
@@ -373,7 +374,7 @@ func (c *change) settleCovered(host string) {
 	if !wild || c.Format() < FormatDomains {
 		return
 	}
-	for _, h := range slices.Collect(c.hosts.Values(hostKey(parent) + ".")) {
+	for _, h := range slices.Collect(table.Values(c.hosts, hostKey(parent)+".")) {
 		if _, above, _ := strings.Cut(h.Name, "."); above == parent && h.Name != host && h.App == "" && len(h.Asks) > 0 {
 			c.settleHost(h.Name, h.Asks[0])
 		}

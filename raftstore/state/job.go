@@ -8,6 +8,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state/ranges"
+	"slipway/raftstore/state/table"
 )
 
 // CreateJob stores a job, and the build of its image if it has one. It returns the ID: that of the job with the same
@@ -139,7 +140,7 @@ func (c *change) openJob(j *Job) *api.Error {
 			"add the job to the manifest and deploy it, or run it in another app", a.Name)
 	}
 	if _, ok := c.Queue(j.Spec.Queue); !ok {
-		return api.NotFoundSee("queue", string(j.Spec.Queue), c.queues.Keys(), "slipway jobs queues")
+		return api.NotFoundSee("queue", string(j.Spec.Queue), table.Keys(c.queues), "slipway jobs queues")
 	}
 	_, released := c.Release(j.Release)
 	if b, built := c.Build(j.Build); j.Release != "" && !released || j.Build != "" && (!built || b.Failure != "") {
@@ -260,7 +261,7 @@ func (c *change) settleJob(j *Job) {
 	j.Ended, j.Result, j.Wait = c.at, "", api.JobWait{}
 	c.indexJob(j, true)
 	c.event("job."+string(j.Status), j.App, string(j.ID), j.Cause)
-	for _, id := range slices.Collect(c.jobsAfter.Values(string(j.ID))) {
+	for _, id := range slices.Collect(table.Values(c.jobsAfter, string(j.ID))) {
 		if j.Status != api.JobSucceeded {
 			c.stopJob(api.JobID(id), api.JobSkipped, "job "+string(j.ID)+" before it is "+string(j.Status))
 			continue

@@ -153,7 +153,7 @@ func (j *Job) Ready(now time.Time) (n int, next time.Time) {
 }
 
 // Job returns a job.
-func (v *View) Job(id api.JobID) (*Job, bool) { return v.jobs.Get(string(id)) }
+func (v *View) Job(id api.JobID) (*Job, bool) { return table.Get(v.jobs, string(id)) }
 
 // Jobs iterates over the jobs of an app, newest first.
 func (v *View) Jobs(app api.AppName) iter.Seq[*Job] {
@@ -165,7 +165,7 @@ func (v *View) JobsOpen() iter.Seq[*Job] { return table.Joined(v.jobsOpen, "", v
 
 // JobByKey returns the job of an app with a key.
 func (v *View) JobByKey(app api.AppName, key string) (*Job, bool) {
-	id, _ := v.jobKeys.Get(string(app) + "/" + key)
+	id, _ := table.Get(v.jobKeys, string(app)+"/"+key)
 	return v.Job(api.JobID(id))
 }
 
@@ -252,7 +252,7 @@ func (j *Job) ownLists() {
 // jobs checks that each task is counted once, and has at most one process.
 func (c *checker) jobs() {
 	running := 0
-	for j := range c.v.jobs.Values("") {
+	for j := range table.Values(c.v.jobs, "") {
 		n, count := 0, j.Counts
 		for range c.v.TasksOf(j) {
 			n++

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // DrainsMax is the maximum number of log drains. Every node runs all of them.
@@ -33,13 +34,13 @@ func (PutLogDrain) Type() string    { return "put_drain" }
 func (RemoveLogDrain) Type() string { return "remove_drain" }
 
 // Drain returns a log drain.
-func (v *View) Drain(name string) (*LogDrain, bool) { return v.drains.Get(name) }
+func (v *View) Drain(name string) (*LogDrain, bool) { return table.Get(v.drains, name) }
 
 // DrainNames returns the names of all log drains.
-func (v *View) DrainNames() []string { return v.drains.Keys() }
+func (v *View) DrainNames() []string { return table.Keys(v.drains) }
 
 // Drains returns the log drains, by name.
-func (v *View) Drains() iter.Seq[*LogDrain] { return v.drains.Values("") }
+func (v *View) Drains() iter.Seq[*LogDrain] { return table.Values(v.drains, "") }
 
 func (c *change) saveDrain(r LogDrain) { put(c, &c.drains, r.Name, &r) }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // Claims are what the provider has said of a person. The server has checked the signature.
@@ -84,17 +85,17 @@ func (AdmitPerson) Type() string  { return "admit_person" }
 func personKey(p api.Person) string { return p.Issuer + " " + p.Subject }
 
 // Person returns what the rack knows of a person.
-func (v *View) Person(p api.Person) (*Person, bool) { return v.people.Get(personKey(p)) }
+func (v *View) Person(p api.Person) (*Person, bool) { return table.Get(v.people, personKey(p)) }
 
 // People iterates over all who have logged in.
-func (v *View) People() iter.Seq[*Person] { return v.people.Values("") }
+func (v *View) People() iter.Seq[*Person] { return table.Values(v.people, "") }
 
 func (c *change) savePerson(p Person) { put(c, &c.people, personKey(p.Person), &p) }
 
 // Approved reports whether the device login for a pass was approved, even if the pass has ended since.
 func (v *View) Approved(pass string) bool {
 	_, open := v.Pass(pass)
-	_, recent := v.devices.Get(pass)
+	_, recent := table.Get(v.devices, pass)
 	return open || recent
 }
 
@@ -115,7 +116,7 @@ func (cmd LogInPerson) Check(v *View) *api.Error {
 		return api.Errorf(api.CodeDenied, "no rule of this rack gives %s a role; ask an admin for one. "+
 			"The provider sent the subject %q, the verified domain %q and the groups %q", cmd.Name, cmd.Claims.Subject,
 			cmd.Claims.Domain, cmd.Claims.Groups[:min(len(cmd.Claims.Groups), 20)])
-	case !known && v.people.Len() >= peopleMax:
+	case !known && table.Len(v.people) >= peopleMax:
 		return api.Errorf(api.CodeExhausted, "the rack knows %d people, the limit; ask an admin for a token", peopleMax)
 	case v.Approved(cmd.Pass.ID):
 		return api.Errorf(api.CodeConflict, "this login was approved already; for another one, run: slipway login")

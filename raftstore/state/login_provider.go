@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // LoginProvider is the OpenID Connect provider of the rack. The secret of the client is encrypted with the keyring.
@@ -32,7 +33,7 @@ func (RemoveLoginProvider) Type() string { return "remove_login_provider" }
 func (SweepLogins) Type() string         { return "sweep_logins" }
 
 // LoginProvider returns the provider of the rack.
-func (v *View) LoginProvider() (*LoginProvider, bool) { return v.login.Get("provider") }
+func (v *View) LoginProvider() (*LoginProvider, bool) { return table.Get(v.login, "provider") }
 
 // NoLoginProvider returns the error for a rack without a provider.
 func NoLoginProvider() *api.Error {
@@ -114,7 +115,7 @@ func (v *View) HasStaleLogins(now time.Time) bool {
 
 // staleDevices returns the approved device logins whose links have expired.
 func (v *View) staleDevices(now time.Time) (passes []string) {
-	for pass, approved := range v.devices.All("") {
+	for pass, approved := range table.All(v.devices, "") {
 		if now.Sub(*approved) > 2*DeviceLife { // the clocks of leaders differ
 			passes = append(passes, pass)
 		}

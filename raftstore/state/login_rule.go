@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // LoginRule is a rule with the apps that its names mean. Like a token, it does not pass to another app of the name.
@@ -31,14 +32,14 @@ func (PutLoginRule) Type() string    { return "put_login_rule" }
 func (RemoveLoginRule) Type() string { return "remove_login_rule" }
 
 // LoginRules iterates over the rules, by name.
-func (v *View) LoginRules() iter.Seq[*LoginRule] { return v.loginRules.Values("") }
+func (v *View) LoginRules() iter.Seq[*LoginRule] { return table.Values(v.loginRules, "") }
 
 func (cmd PutLoginRule) changeLogins(c *change) *api.Error {
 	r := LoginRule{LoginRule: cmd.Rule}
 	if r.Name == "" || !api.UserRole(r.Role) {
 		return api.Errorf(api.CodeInvalid, "a login rule needs a name and a role")
 	}
-	if _, known := c.loginRules.Get(r.Name); !known && c.loginRules.Len() >= loginRulesMax {
+	if _, known := table.Get(c.loginRules, r.Name); !known && table.Len(c.loginRules) >= loginRulesMax {
 		return api.Errorf(api.CodeExhausted,
 			"the rack has %d login rules, the limit; remove one: slipway logins rules remove NAME", loginRulesMax)
 	}
@@ -72,9 +73,9 @@ func (cmd PutLoginRule) changeLogins(c *change) *api.Error {
 }
 
 func (cmd RemoveLoginRule) changeLogins(c *change) *api.Error {
-	r, ok := c.loginRules.Get(cmd.Name)
+	r, ok := table.Get(c.loginRules, cmd.Name)
 	if !ok {
-		return api.NotFoundSee("login rule", cmd.Name, c.loginRules.Keys(), "slipway logins rules")
+		return api.NotFoundSee("login rule", cmd.Name, table.Keys(c.loginRules), "slipway logins rules")
 	}
 	drop(c, &c.loginRules, r.Name)
 	c.event("login.rule-removed", "", r.Name, r.Who())
@@ -103,7 +104,7 @@ func (c *change) regrantAll() {
 // bindRules lets the rules of a login reach an app of theirs that this login has created again.
 func (c *change) bindRules(by *Token, a *api.App) {
 	for _, name := range by.Rules {
-		if stored, ok := c.loginRules.Get(name); ok && slices.Contains(stored.Apps, a.Name) {
+		if stored, ok := table.Get(c.loginRules, name); ok && slices.Contains(stored.Apps, a.Name) {
 			r := *stored
 			r.Lives = slices.DeleteFunc(slices.Clone(r.Lives), func(l appLife) bool {
 				return l.App == a.Name && !c.restorable(l)

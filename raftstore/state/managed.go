@@ -9,6 +9,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/managed"
+	"slipway/raftstore/state/table"
 )
 
 // Cloud is the operator's account at AWS, with what it holds.
@@ -466,7 +467,7 @@ func (r *ManagedResource) Unmet(wishes map[string]string, active time.Time) (all
 const theCloud = "aws"
 
 // Cloud returns the operator's account at AWS, with what it holds for apps. Without one, the rack leaves AWS alone.
-func (v *View) Cloud() (*Cloud, bool) { return v.clouds.Get(theCloud) }
+func (v *View) Cloud() (*Cloud, bool) { return table.Get(v.clouds, theCloud) }
 
 // Managed returns the resource that AWS holds for an app as a release asks, nil if there is none yet. asked is false if
 // the release does not ask for it.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // RegisterNode stores what an agent reports about its machine, and keeps the fields that operators own. If BootID
@@ -27,7 +28,7 @@ func (SetNodeStatus) Type() string { return "set_node_status" }
 func (v *View) Node(id api.NodeID) (*api.Node, bool) { return v.nodeByID.Get(string(id)) }
 
 // Nodes iterates over all nodes.
-func (v *View) Nodes() iter.Seq[*api.Node] { return v.nodes.Values("") }
+func (v *View) Nodes() iter.Seq[*api.Node] { return table.Values(v.nodes, "") }
 
 // Registered reports whether the record of a node already matches what it reports, so that RegisterNode would change
 // nothing.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // RemoveNode removes a node that is down or that runs nothing. Its agent can no longer connect.
@@ -25,19 +26,19 @@ type Removal struct {
 const removalsMax = 1000
 
 // Removal returns the record of the removal of a node.
-func (v *View) Removal(node api.NodeID) (*Removal, bool) { return v.removed.Get(string(node)) }
+func (v *View) Removal(node api.NodeID) (*Removal, bool) { return table.Get(v.removed, string(node)) }
 
 // Removed reports whether a node was removed.
 func (v *View) Removed(node api.NodeID) bool {
-	_, ok := v.removed.Get(string(node))
+	_, ok := table.Get(v.removed, string(node))
 	return ok
 }
 
 // remember records that a machine was removed.
 func (c *change) remember(key, name string) {
 	put(c, &c.removed, key, &Removal{Name: name, By: c.actor, At: c.at})
-	if c.removed.Len() > removalsMax {
-		drop(c, &c.removed, oldestRemoval(c.removed.All("")))
+	if table.Len(c.removed) > removalsMax {
+		drop(c, &c.removed, oldestRemoval(table.All(c.removed, "")))
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // nodeBits is the prefix length of a node's subnet: 253 processes and the gateway.
@@ -24,7 +25,7 @@ func (c *change) subnet(id api.NodeID) (string, *api.Error) {
 		p = c.subnetsFrom
 	}
 	for ; network.Contains(p.Addr()); p = after(p) {
-		if _, taken := c.subnets.Get(p.String()); !taken {
+		if _, taken := table.Get(c.subnets, p.String()); !taken {
 			c.subnetsFrom = p
 			return p.String(), nil
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // holdersOf returns the first operation of some kinds that has the data of a record; nil for none. One that waits for
@@ -96,7 +97,7 @@ func (v *View) reading(r *api.VolumeRecord) (api.OperationID, string) {
 	if b := r.BackingUp(); b != nil && v.format >= FormatOperations {
 		id, set = b.ID, b.Set
 	}
-	for b := range v.backups.Values(r.Key().String() + "/") {
+	for b := range table.Values(v.backups, r.Key().String()+"/") {
 		if b.Status == api.BackupRunning && b.Digest == "" {
 			id, set = b.ID, b.Set
 		}
@@ -209,7 +210,7 @@ func operationOf(p *api.Process) api.OperationKind {
 // DataUsedBy returns the records whose data a one-off, timer, task or hook of a service uses. A database of another
 // app is not among them: the state does not see the variable that leads there.
 func (v *View) DataUsedBy(app api.AppName, spec *api.ServiceSpec) (all []*api.VolumeRecord) {
-	for r := range v.volumes.Values(string(app) + "/") {
+	for r := range table.Values(v.volumes, string(app)+"/") {
 		if borrows(spec, r) {
 			all = append(all, r)
 		}

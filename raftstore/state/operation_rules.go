@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // rule says how a kind of operation treats what has the same data. It runs beside all that the rule does not name.
@@ -134,7 +135,7 @@ func (v *View) HeldProcess(p *api.Process) *api.Blocker {
 
 // HeldDeployment returns what a deployment must wait for before it begins; nil for nothing.
 func (v *View) HeldDeployment(d *api.Deployment) *api.Blocker {
-	for r := range v.volumes.Values(string(d.App) + "/") {
+	for r := range table.Values(v.volumes, string(d.App)+"/") {
 		if b := v.Blocker(api.OpDeployment, r); b != nil && v.touches(d, r) {
 			return b
 		}

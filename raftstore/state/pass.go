@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // Pass lets a browser act with the rights of a token for some hours. It ends early if the token does.
@@ -103,10 +104,10 @@ func (e EndPass) Apply(_ time.Time, all []*Pass) (passChange, *api.Error) {
 }
 
 // Pass returns a pass for the console by its ID. It may have expired, and its token may be gone.
-func (v *View) Pass(id string) (*Pass, bool) { return v.passes.Get(id) }
+func (v *View) Pass(id string) (*Pass, bool) { return table.Get(v.passes, id) }
 
 // Passes iterates over all passes.
-func (v *View) Passes() iter.Seq[*Pass] { return v.passes.Values("") }
+func (v *View) Passes() iter.Seq[*Pass] { return table.Values(v.passes, "") }
 
 func (c *change) savePass(p Pass) { put(c, &c.passes, p.ID, &p) }
 

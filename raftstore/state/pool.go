@@ -9,6 +9,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pools"
+	"slipway/raftstore/state/table"
 )
 
 // PutPool stores the settings of a pool.
@@ -18,10 +19,10 @@ type PutPool struct{ Pool api.Pool }
 func (PutPool) Type() string { return "put_pool" }
 
 // Pool returns the settings of a pool, if an operator has set any.
-func (v *View) Pool(name api.PoolName) (*api.Pool, bool) { return v.pools.Get(string(name)) }
+func (v *View) Pool(name api.PoolName) (*api.Pool, bool) { return table.Get(v.pools, string(name)) }
 
 // Pools iterates over the pools with settings.
-func (v *View) Pools() iter.Seq[*api.Pool] { return v.pools.Values("") }
+func (v *View) Pools() iter.Seq[*api.Pool] { return table.Values(v.pools, "") }
 
 // savePool stores the settings of a pool.
 func (c *change) savePool(p api.Pool) {
@@ -322,10 +323,10 @@ func (m MoveMachine) Drains() *bool {
 }
 
 // Fleets iterates over the pools that have a provider, or had one, by name.
-func (v *View) Fleets() iter.Seq[*Fleet] { return v.fleets.Values("") }
+func (v *View) Fleets() iter.Seq[*Fleet] { return table.Values(v.fleets, "") }
 
 // Fleet returns what the rack adds and removes of a pool by itself.
-func (v *View) Fleet(pool api.PoolName) (*Fleet, bool) { return v.fleets.Get(string(pool)) }
+func (v *View) Fleet(pool api.PoolName) (*Fleet, bool) { return table.Get(v.fleets, string(pool)) }
 
 // Records without an index. Save stores one, or replaces the one with the same key. Erase removes it, if it is there.
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // Pull is a pull request that has a preview, or waits for one.
@@ -81,12 +82,12 @@ func pullKey(app api.AppName, number int) string { return fmt.Sprintf("%s/%010d"
 
 // Pull returns a pull request of an app.
 func (v *View) Pull(app api.AppName, number int) (*Pull, bool) {
-	return v.pulls.Get(pullKey(app, number))
+	return table.Get(v.pulls, pullKey(app, number))
 }
 
 // Pulls returns the pull requests of an app, by number.
 func (v *View) Pulls(app api.AppName) []*Pull {
-	return slices.Collect(v.pulls.Values(string(app) + "/"))
+	return slices.Collect(table.Values(v.pulls, string(app)+"/"))
 }
 
 // FindPull is Pull for one that is open, with an error.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // slotMax is the highest slot of a service. A tally has a bit for each slot.
@@ -24,7 +25,7 @@ func tallyKey(k api.ServiceKey, r api.ReleaseID) string { return k.String() + "\
 
 // tallyOf returns the tally of a release of a service.
 func (v *View) tallyOf(key string) *tally {
-	if t, ok := v.tallies.Get(key); ok {
+	if t, ok := table.Get(v.tallies, key); ok {
 		return t
 	}
 	return &tally{}
@@ -42,7 +43,7 @@ func (c *change) ownTally(key string) *tally {
 func (c *change) keepTally(key string, t *tally) {
 	if t.count == 0 {
 		drop(c, &c.tallies, key)
-	} else if known, ok := c.tallies.Get(key); !ok || known != t {
+	} else if known, ok := table.Get(c.tallies, key); !ok || known != t {
 		put(c, &c.tallies, key, t)
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state/processes"
+	"slipway/raftstore/state/table"
 )
 
 type processSet = processes.Set[*api.Process]
@@ -17,7 +18,7 @@ func none[T any](func(T) bool) {}
 
 // ProcessesOf iterates over the processes of a service, live and ended, of every kind.
 func (v *View) ProcessesOf(k api.ServiceKey) iter.Seq[*api.Process] {
-	if r, ok := v.processesOf.Get(k.String()); ok {
+	if r, ok := table.Get(v.processesOf, k.String()); ok {
 		return r.All()
 	}
 	return none
@@ -26,7 +27,7 @@ func (v *View) ProcessesOf(k api.ServiceKey) iter.Seq[*api.Process] {
 // ProcessesOfApp iterates over the processes of an app, live and ended.
 func (v *View) ProcessesOfApp(app api.AppName) iter.Seq[*api.Process] {
 	return func(yield func(*api.Process) bool) {
-		for r := range v.processesOf.Values(string(app) + "/") {
+		for r := range table.Values(v.processesOf, string(app)+"/") {
 			for p := range r.All() {
 				if !yield(p) {
 					return
@@ -129,7 +130,7 @@ func (c *change) ownService(k api.ServiceKey) *processSet {
 		return r
 	}
 	name := k.String()
-	r, ok := c.processesOf.Get(name)
+	r, ok := table.Get(c.processesOf, name)
 	if !ok {
 		r = &processSet{}
 	}

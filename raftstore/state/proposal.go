@@ -111,11 +111,11 @@ func (CarryOut) Type() string          { return "carry_out" }
 type gateCommand interface{ changeGates(c *change) *api.Error }
 
 // Proposal returns a proposal.
-func (v *View) Proposal(k ProposalKey) (*Proposal, bool) { return v.proposals.Get(k.String()) }
+func (v *View) Proposal(k ProposalKey) (*Proposal, bool) { return table.Get(v.proposals, k.String()) }
 
 // Proposals returns the proposals of an app, newest first.
 func (v *View) Proposals(app api.AppName) []*Proposal {
-	return slices.SortedStableFunc(v.proposals.Values(string(app)+"/"),
+	return slices.SortedStableFunc(table.Values(v.proposals, string(app)+"/"),
 		func(a, b *Proposal) int { return b.Created.Compare(a.Created) })
 }
 

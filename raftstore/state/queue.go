@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // PutQueue creates a queue, or replaces its limits. Tasks that run go on.
@@ -19,7 +20,7 @@ func (RemoveQueue) Type() string { return "remove_queue" }
 
 // Queue returns a queue. One that does not exist has no limits.
 func (v *View) Queue(name api.QueueName) (*api.Queue, bool) {
-	if q, ok := v.queues.Get(string(name)); ok {
+	if q, ok := table.Get(v.queues, string(name)); ok {
 		return q, true
 	}
 	return &api.Queue{Name: name}, name == api.DefaultQueue
@@ -29,7 +30,7 @@ func (v *View) Queue(name api.QueueName) (*api.Queue, bool) {
 func (v *View) Queues() []api.QueueInfo {
 	first, _ := v.Queue(api.DefaultQueue)
 	all := []api.QueueInfo{{Queue: *first}}
-	for q := range v.queues.Values("") {
+	for q := range table.Values(v.queues, "") {
 		if q.Name != api.DefaultQueue {
 			all = append(all, api.QueueInfo{Queue: *q})
 		}
@@ -81,8 +82,8 @@ func (cmd PutQueue) changeJobs(c *change) *api.Error {
 }
 
 func (cmd RemoveQueue) changeJobs(c *change) *api.Error {
-	if _, ok := c.queues.Get(string(cmd.Queue)); !ok {
-		return api.NotFoundSee("queue", string(cmd.Queue), c.queues.Keys(), "slipway jobs queues")
+	if _, ok := table.Get(c.queues, string(cmd.Queue)); !ok {
+		return api.NotFoundSee("queue", string(cmd.Queue), table.Keys(c.queues), "slipway jobs queues")
 	}
 	for j := range c.JobsOpen() {
 		if j.Spec.Queue == cmd.Queue && cmd.Queue != api.DefaultQueue {

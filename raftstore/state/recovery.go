@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // Recovery is what the rack needs in order to come back from its bucket.
@@ -86,7 +87,7 @@ const formerMax = 8
 
 // Recovery returns the record, which is empty in a rack that has never had a bucket.
 func (v *View) Recovery() Recovery {
-	if r, ok := v.recovery.Get(theRecovery); ok {
+	if r, ok := table.Get(v.recovery, theRecovery); ok {
 		return *r
 	}
 	return Recovery{}
@@ -113,7 +114,7 @@ func (v *View) IsCopy(epoch string) bool {
 
 // LastAudit returns the newest event that a user has caused; nil for none.
 func (v *View) LastAudit() (last *api.Event) {
-	for last = range v.audit.Values("") {
+	for last = range table.Values(v.audit, "") {
 	}
 	return last
 }

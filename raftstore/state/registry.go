@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // Registry is the login for a registry outside the rack. The password is encrypted with the servers' keyring.
@@ -16,13 +17,13 @@ type Registry struct {
 }
 
 // Registries returns the logins for registries outside the rack, by server.
-func (v *View) Registries() iter.Seq[*Registry] { return v.registries.Values("") }
+func (v *View) Registries() iter.Seq[*Registry] { return table.Values(v.registries, "") }
 
 // RegistryServers returns the servers of all logins.
-func (v *View) RegistryServers() []string { return v.registries.Keys() }
+func (v *View) RegistryServers() []string { return table.Keys(v.registries) }
 
 // Registry returns the login for a server.
-func (v *View) Registry(server string) (*Registry, bool) { return v.registries.Get(server) }
+func (v *View) Registry(server string) (*Registry, bool) { return table.Get(v.registries, server) }
 
 func (c *change) saveRegistry(r Registry) { put(c, &c.registries, r.Server, &r) }
 

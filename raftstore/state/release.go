@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // CreateRelease stores a release; Apply sets Number. Base is the release that it was made from, "" if the app had
@@ -24,7 +25,7 @@ func (CreateRelease) Type() string { return "create_release" }
 
 // Release returns a release.
 func (v *View) Release(id api.ReleaseID) (*api.Release, bool) {
-	r, ok := v.releases.Get(string(id))
+	r, ok := table.Get(v.releases, string(id))
 	if !ok {
 		return nil, false
 	}
@@ -33,7 +34,7 @@ func (v *View) Release(id api.ReleaseID) (*api.Release, bool) {
 
 // Releases iterates over the releases of an app, newest first.
 func (v *View) Releases(app api.AppName) iter.Seq[*api.Release] {
-	return v.releasesOf.Values(string(app) + "\x00")
+	return table.Values(v.releasesOf, string(app)+"\x00")
 }
 
 // Spec returns a service as a release describes it.
@@ -57,8 +58,8 @@ func (v *View) SameProcesses(a, b api.ReleaseID, service api.ServiceName) bool {
 	if a == b {
 		return true
 	}
-	x, known := v.releases.Get(string(a))
-	y, known2 := v.releases.Get(string(b))
+	x, known := table.Get(v.releases, string(a))
+	y, known2 := table.Get(v.releases, string(b))
 	if !known || !known2 || x.ServiceDigests[service] == "" || x.ServiceDigests[service] != y.ServiceDigests[service] {
 		return false
 	}

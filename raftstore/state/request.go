@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // Outcome is the result of a write with a request ID.
@@ -17,7 +18,7 @@ type Outcome struct {
 // Requests iterates over the remembered request IDs and when they were applied.
 func (v *View) Requests() iter.Seq2[api.RequestID, time.Time] {
 	return func(yield func(api.RequestID, time.Time) bool) {
-		for k, o := range v.requests.All("") {
+		for k, o := range table.All(v.requests, "") {
 			if !yield(api.RequestID(k), o.At) {
 				return
 			}
@@ -26,7 +27,7 @@ func (v *View) Requests() iter.Seq2[api.RequestID, time.Time] {
 }
 
 // Outcome returns the result of a write with a request ID.
-func (v *View) Outcome(id api.RequestID) (*Outcome, bool) { return v.requests.Get(string(id)) }
+func (v *View) Outcome(id api.RequestID) (*Outcome, bool) { return table.Get(v.requests, string(id)) }
 
 func (c *change) saveOutcome(id api.RequestID, o Outcome) {
 	if o.Err != nil && c.Format() < FormatOperations {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // appRoutes is the part of the route table that belongs to one app.
@@ -47,7 +48,7 @@ func (AckRoutes) Type() string    { return "ack_routes" }
 
 // Routes returns the routes of an app.
 func (v *View) Routes(app api.AppName) []api.Route {
-	if r, ok := v.routes.Get(string(app)); ok {
+	if r, ok := table.Get(v.routes, string(app)); ok {
 		return r.Routes
 	}
 	return nil
@@ -56,7 +57,7 @@ func (v *View) Routes(app api.AppName) []api.Route {
 // RoutesChanged is the version of the table in which the routes of an app last changed. A router that serves this
 // version or a later one has the current routes.
 func (v *View) RoutesChanged(app api.AppName) uint64 {
-	if r, ok := v.routes.Get(string(app)); ok {
+	if r, ok := table.Get(v.routes, string(app)); ok {
 		return r.Changed
 	}
 	return v.routesVersion
@@ -68,7 +69,7 @@ func (v *View) RoutesVersion() uint64 { return v.routesVersion }
 // RouteTable joins the routes of all apps.
 func (v *View) RouteTable() api.RouteTable {
 	t := api.RouteTable{Version: v.routesVersion, Settings: v.Settings().RouterSettings}
-	for r := range v.routes.Values("") {
+	for r := range table.Values(v.routes, "") {
 		t.Routes = append(t.Routes, r.Routes...)
 	}
 	v.certifyTable(&t)
@@ -82,7 +83,7 @@ func (v *View) RouteTable() api.RouteTable {
 // Verified iterates over the routes that have forward auth.
 func (v *View) Verified() iter.Seq[*api.Route] {
 	return func(yield func(*api.Route) bool) {
-		for app := range v.routes.Values("") {
+		for app := range table.Values(v.routes, "") {
 			for i := range app.Routes {
 				if r := &app.Routes[i]; r.HTTP != nil && r.HTTP.ForwardAuth != nil && !yield(r) {
 					return

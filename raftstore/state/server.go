@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // Commands about servers.
@@ -62,10 +63,10 @@ func (c *change) removeServer(cmd RemoveServer) *api.Error {
 }
 
 // Servers returns the servers on record, by ID.
-func (v *View) Servers() iter.Seq[*api.Server] { return v.servers.Values("") }
+func (v *View) Servers() iter.Seq[*api.Server] { return table.Values(v.servers, "") }
 
 // Server returns a server on record.
-func (v *View) Server(id string) (*api.Server, bool) { return v.servers.Get(id) }
+func (v *View) Server(id string) (*api.Server, bool) { return table.Get(v.servers, id) }
 
 // ServersBehind returns the names of the servers on record that do not read a format.
 func (v *View) ServersBehind(format uint32) (names []string) {
@@ -79,7 +80,7 @@ func (v *View) ServersBehind(format uint32) (names []string) {
 
 // ServerRemoved reports whether a server was removed from the rack.
 func (v *View) ServerRemoved(server string) bool {
-	_, ok := v.removed.Get("server/" + server)
+	_, ok := table.Get(v.removed, "server/"+server)
 	return ok
 }
 

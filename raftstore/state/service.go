@@ -42,16 +42,16 @@ func (RestartService) Type() string { return "restart_service" }
 
 // Service returns the record of a service.
 func (v *View) Service(k api.ServiceKey) (*api.Service, bool) {
-	return v.services.Get(k.String())
+	return table.Get(v.services, k.String())
 }
 
 // Services iterates over the services of an app.
 func (v *View) Services(app api.AppName) iter.Seq[*api.Service] {
-	return v.services.Values(string(app) + "/")
+	return table.Values(v.services, string(app)+"/")
 }
 
 // AllServices iterates over the services of all apps.
-func (v *View) AllServices() iter.Seq[*api.Service] { return v.services.Values("") }
+func (v *View) AllServices() iter.Seq[*api.Service] { return table.Values(v.services, "") }
 
 // WaitingServices iterates over the services with copies that could not be placed.
 func (v *View) WaitingServices() iter.Seq[*api.Service] {

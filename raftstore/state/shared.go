@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // Shared is a value that the variables of several apps can refer to. A release has the value itself, so a new one
@@ -66,10 +67,10 @@ type sharedCommand interface{ changeShared(c *change) *api.Error }
 const sharedMax = 1000
 
 // Shared returns a shared value.
-func (v *View) Shared(k SharedKey) (*Shared, bool) { return v.shared.Get(k.String()) }
+func (v *View) Shared(k SharedKey) (*Shared, bool) { return table.Get(v.shared, k.String()) }
 
 // AllShared iterates over the shared values of all teams and of the rack.
-func (v *View) AllShared() iter.Seq[*Shared] { return v.shared.Values("") }
+func (v *View) AllShared() iter.Seq[*Shared] { return table.Values(v.shared, "") }
 
 // SharedFor returns what a reference means for an app: the value of its team, or else that of the rack.
 func (v *View) SharedFor(a *api.App, reference string) (*Shared, bool) {
@@ -122,7 +123,7 @@ func (cmd PutShared) changeShared(c *change) *api.Error {
 		}
 	}
 	_, known := c.Shared(cmd.SharedKey)
-	if !known && len(slices.Collect(c.shared.Values(string(cmd.Team)+"/"))) >= sharedMax {
+	if !known && len(slices.Collect(table.Values(c.shared, string(cmd.Team)+"/"))) >= sharedMax {
 		return api.Errorf(api.CodeExhausted, "there are %d shared variables, which is the limit; remove some: "+
 			"slipway env shared", sharedMax)
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // SharedTurn says how far new shared values have come on their way to the apps. They reach one app after the other, so
@@ -18,7 +19,7 @@ type SharedTurn struct {
 // SharedTurn returns whose turn it is. Apps with gates get none: a person deploys them. A stopped app gets the values
 // when it starts.
 func (v *View) SharedTurn() (turn SharedTurn) {
-	if v.shared.Len() == 0 {
+	if table.Len(v.shared) == 0 {
 		return turn
 	}
 	turn.Failed = map[SharedKey]*api.App{}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // SilencesMax is how many silences the rack can have, and how many each app.
@@ -19,12 +20,12 @@ type SetSilence struct{ Silence api.Silence }
 func (SetSilence) Type() string { return "set_silence" }
 
 // Silences iterates over the silences, of which some may have ended.
-func (v *View) Silences() iter.Seq[*api.Silence] { return v.silences.Values("") }
+func (v *View) Silences() iter.Seq[*api.Silence] { return table.Values(v.silences, "") }
 
 // Silenced reports whether the messages about a trouble are held back at a time.
 func (v *View) Silenced(t *api.Trouble, now time.Time) bool {
 	for _, app := range []api.AppName{"", t.App} {
-		for s := range v.silences.Values(string(app) + "/") {
+		for s := range table.Values(v.silences, string(app)+"/") {
 			if now.Before(s.Until) && s.Covers(t) {
 				return true
 			}
@@ -40,14 +41,14 @@ func (c *change) setSilence(s api.Silence) *api.Error {
 		return api.NotFoundSee("app", string(s.App), nil, "slipway apps")
 	}
 	others := 0
-	for _, old := range slices.Collect(c.silences.Values(string(s.App) + "/")) {
+	for _, old := range slices.Collect(table.Values(c.silences, string(s.App)+"/")) {
 		if !c.at.Before(old.Until) {
 			drop(c, &c.silences, silenceKey(old))
 		} else if old.Trouble != s.Trouble {
 			others++
 		}
 	}
-	_, known := c.silences.Get(silenceKey(&s))
+	_, known := table.Get(c.silences, silenceKey(&s))
 	about := cmp.Or(s.Trouble, "all troubles")
 	switch {
 	case s.Until.IsZero() && !known:

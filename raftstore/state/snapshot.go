@@ -145,7 +145,7 @@ func events(c *change, name string, t *table.Table[*api.Event]) stored {
 
 func encodeTable[V any](name string, t table.Table[V]) func(*json.Encoder) error {
 	return func(enc *json.Encoder) error {
-		for k, v := range t.All("") {
+		for k, v := range table.All(t, "") {
 			if err := encodeRecord(enc, name, k, v); err != nil {
 				return err
 			}
@@ -155,7 +155,7 @@ func encodeTable[V any](name string, t table.Table[V]) func(*json.Encoder) error
 }
 
 func (v *View) encodeReleases(enc *json.Encoder) error {
-	for id, r := range v.releases.All("") {
+	for id, r := range table.All(v.releases, "") {
 		if err := encodeRecord(enc, "release", id, &r.Release); err != nil {
 			return err
 		}

@@ -7,13 +7,14 @@ import (
 	"strings"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // Replicated iterates over the records of the databases that have had standbys, or should have some: those of an app,
 // or all if it is "".
 func (v *View) Replicated(app api.AppName) iter.Seq[*api.VolumeRecord] {
 	return func(yield func(*api.VolumeRecord) bool) {
-		for r := range v.volumes.Values(strings.TrimPrefix(string(app)+"/", "/")) {
+		for r := range table.Values(v.volumes, strings.TrimPrefix(string(app)+"/", "/")) {
 			if api.CanHaveStandbys(r.Resource) && (r.Replication != nil || v.CopiesWanted(r) > 1) && !yield(r) {
 				return
 			}

@@ -37,13 +37,13 @@ func (MoveApp) Type() string    { return "move_app" }
 type teamCommand interface{ changeTeam(c *change) *api.Error }
 
 // Team returns a team.
-func (v *View) Team(name api.TeamName) (*api.Team, bool) { return v.teams.Get(string(name)) }
+func (v *View) Team(name api.TeamName) (*api.Team, bool) { return table.Get(v.teams, string(name)) }
 
 // Teams iterates over all teams.
-func (v *View) Teams() iter.Seq[*api.Team] { return v.teams.Values("") }
+func (v *View) Teams() iter.Seq[*api.Team] { return table.Values(v.teams, "") }
 
 // HasTeams reports whether the rack has any team.
-func (v *View) HasTeams() bool { return v.teams.Len() > 0 }
+func (v *View) HasTeams() bool { return table.Len(v.teams) > 0 }
 
 // AppsOf iterates over the apps of a team.
 func (v *View) AppsOf(team api.TeamName) iter.Seq[*api.App] {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // limit is one of the sums that a quota limits.
@@ -185,7 +186,7 @@ func (v *View) CheckQuota(r *api.Release) *api.Error {
 // a rollback is how an outage ends.
 func (v *View) CheckRollback(r *api.Release, repeats api.ReleaseID) *api.Error {
 	t := v.TeamOf(r.App)
-	if _, was := v.wasActive.Get(string(repeats)); t == nil || !was {
+	if _, was := table.Get(v.wasActive, string(repeats)); t == nil || !was {
 		return v.CheckQuota(r)
 	}
 	a, _ := v.App(r.App)

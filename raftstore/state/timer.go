@@ -58,12 +58,12 @@ var Never = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // Timer returns the state of a timer.
 func (v *View) Timer(app api.AppName, name api.TimerName) (*Timer, bool) {
-	return v.timers.Get(timerKey(app, name))
+	return table.Get(v.timers, timerKey(app, name))
 }
 
 // Timers iterates over the timers of an app.
 func (v *View) Timers(app api.AppName) iter.Seq[*Timer] {
-	return v.timers.Values(string(app) + "/")
+	return table.Values(v.timers, string(app)+"/")
 }
 
 // TimerSpec returns a timer as a release describes it.
@@ -159,7 +159,7 @@ func dueKey(t *Timer) string {
 // saveTimer stores the state of a timer.
 func (c *change) saveTimer(t Timer) {
 	key := timerKey(t.App, t.Name)
-	if old, ok := c.timers.Get(key); ok {
+	if old, ok := table.Get(c.timers, key); ok {
 		drop(c, &c.timersDue, dueKey(old))
 	}
 	put(c, &c.timers, key, &t)

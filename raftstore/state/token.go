@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // Token is an access token of a user, a node or a builder. Only a hash of the secret is kept.
@@ -55,11 +56,11 @@ func (PutToken) Type() string    { return "put_token" }
 func (DeleteToken) Type() string { return "delete_token" }
 
 // Token returns a token.
-func (v *View) Token(id string) (*Token, bool) { return v.tokens.Get(string(id)) }
+func (v *View) Token(id string) (*Token, bool) { return table.Get(v.tokens, string(id)) }
 
 // TokenByHash returns the token with the given hash of its secret.
 func (v *View) TokenByHash(hash []byte) (*Token, bool) {
-	id, ok := v.tokenByHash.Get(string(hash))
+	id, ok := table.Get(v.tokenByHash, string(hash))
 	if !ok {
 		return nil, false
 	}
@@ -67,7 +68,7 @@ func (v *View) TokenByHash(hash []byte) (*Token, bool) {
 }
 
 // Tokens iterates over all tokens.
-func (v *View) Tokens() iter.Seq[*Token] { return v.tokens.Values("") }
+func (v *View) Tokens() iter.Seq[*Token] { return table.Values(v.tokens, "") }
 
 // saveToken stores a token.
 func (c *change) saveToken(t Token) {

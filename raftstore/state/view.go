@@ -145,6 +145,6 @@ type Stamp struct{ set *processSet }
 
 // StampOf returns the stamp of a service, without reading its processes.
 func (v *View) StampOf(k api.ServiceKey) Stamp {
-	set, _ := v.processesOf.Get(k.String())
+	set, _ := table.Get(v.processesOf, k.String())
 	return Stamp{set}
 }

@@ -20,7 +20,7 @@ func (v *View) Volumes(app api.AppName) []*api.VolumeRecord {
 	if v.format < FormatVolumes {
 		return v.DerivedVolumes(app)
 	}
-	return slices.SortedStableFunc(v.volumes.Values(string(app)+"/"), volumeOrder)
+	return slices.SortedStableFunc(table.Values(v.volumes, string(app)+"/"), volumeOrder)
 }
 
 // VolumesOf is Volumes for one service.
@@ -60,7 +60,7 @@ func (v *View) VolumesOn(node api.NodeID) (on []*api.VolumeRecord) {
 
 // RecordedVolumes is VolumesOf without what is derived from processes.
 func (v *View) RecordedVolumes(k api.ServiceKey) []*api.VolumeRecord {
-	return slices.SortedStableFunc(v.volumes.Values(k.String()+"/"), volumeOrder)
+	return slices.SortedStableFunc(table.Values(v.volumes, k.String()+"/"), volumeOrder)
 }
 
 // Restores iterates over the records with a restore in progress.
@@ -124,7 +124,7 @@ func volumeSlot(spec *api.ServiceSpec, slot int) int {
 // GenerationOf returns the generation of volumes that a process uses, and its record. If there is none on the node of
 // the process yet, it is another one with the same directory. The record is nil if there is no such generation either.
 func (v *View) GenerationOf(p *api.Process, spec *api.ServiceSpec) (record *api.VolumeRecord, found api.Generation) {
-	for r := range v.volumes.Values(spec.HomeIn(p.App).String() + "/") {
+	for r := range table.Values(v.volumes, spec.HomeIn(p.App).String()+"/") {
 		if r.Slot != volumeSlot(spec, p.Slot) {
 			continue
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // The commands about the archive of a database. What it has is in the vault; the state has only a summary.
@@ -34,12 +35,12 @@ func (MarkArchive) Type() string { return "mark_archive" }
 const marksMax = 100
 
 // AllVolumes iterates over the records of all apps that exist.
-func (v *View) AllVolumes() iter.Seq[*api.VolumeRecord] { return v.volumes.Values("") }
+func (v *View) AllVolumes() iter.Seq[*api.VolumeRecord] { return table.Values(v.volumes, "") }
 
 // Unmarked returns the databases that can get a restore point for a deployment, and have none yet. There are none once
 // a hook of the deployment exists.
 func (v *View) Unmarked(d *api.Deployment) (records []*api.VolumeRecord) {
-	for r := range v.volumes.Values(string(d.App) + "/") {
+	for r := range table.Values(v.volumes, string(d.App)+"/") {
 		spec, ok := v.Spec(d.Release, r.Service)
 		if !ok || spec.HistoryDays() == 0 || r.Archive.Latest().IsZero() || r.Archive.Stalled != nil ||
 			slices.ContainsFunc(r.Archive.Marks, func(m api.Mark) bool { return m.Deployment == d.ID }) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // homes finds where the volumes of the services of an app are.
@@ -16,7 +17,7 @@ type homes struct {
 }
 
 func (v *View) homes(app api.AppName) *homes {
-	h := &homes{app: app, records: slices.Collect(v.volumes.Values(string(app) + "/"))}
+	h := &homes{app: app, records: slices.Collect(table.Values(v.volumes, string(app)+"/"))}
 	r, ok := v.releaseFor(app)
 	if a, known := v.App(app); known && a.Origin != "" && (!ok || len(r.Services) == 0) {
 		r, ok = v.releaseFor(a.Origin) // a clone may get its data

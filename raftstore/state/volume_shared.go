@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // Services that share a volume keep all their volumes in one record, so that they are on one node, and are backed up,
@@ -132,7 +133,7 @@ func (v *View) placedApart(p *api.Process, spec *api.ServiceSpec) string {
 
 // sharing checks that the live processes on a generation with shared volumes are on its node.
 func (c *checker) sharing(app api.AppName) {
-	for r := range c.v.volumes.Values(string(app) + "/") {
+	for r := range table.Values(c.v.volumes, string(app)+"/") {
 		if len(r.Shared) == 0 || r.Current.Node == "" || len(c.v.RecordedVolumes(r.Key())) > 1 {
 			continue
 		}

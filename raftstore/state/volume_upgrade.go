@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"slipway/api"
+	"slipway/raftstore/state/table"
 )
 
 // An upgrade is a restore whose data come from the database itself. It goes on with FillVolume and EndRestore.
@@ -47,7 +48,7 @@ func (v *View) Upgraded(app api.AppName, spec *api.ServiceSpec) *api.DatabaseVer
 	if spec.Resource == "" {
 		return nil
 	}
-	for r := range v.volumes.Values(api.ServiceKey{App: app, Service: spec.Name}.String() + "/") {
+	for r := range table.Values(v.volumes, api.ServiceKey{App: app, Service: spec.Name}.String()+"/") {
 		if r.Version.Replaces(spec.Image) {
 			return r.Version
 		}
@@ -73,7 +74,7 @@ func (v *View) VersionOf(p *api.Process) api.DatabaseVersion {
 
 // needsBuild reports whether the data of a database need the image of a build.
 func (v *View) needsBuild(b *api.Build) bool {
-	for r := range v.volumes.Values(string(b.App) + "/") {
+	for r := range table.Values(v.volumes, string(b.App)+"/") {
 		if runsFrom(r, b.ID) {
 			return true
 		}
