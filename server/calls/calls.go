@@ -42,59 +42,74 @@ func (c *Call) Method() protoreflect.MethodDescriptor {
 	return service().Methods().ByName(protoreflect.Name(c.Name))
 }
 
-func add[R, M any](name string, rule Rule, document reflect.Type) *Call {
-	c := &Call{Name: name, Rule: rule, Request: reflect.TypeFor[R](), Answer: reflect.TypeFor[M](), Document: document}
+// add puts a call into the table. Its request, answer and document are nil pointers to their types, which compile much
+// faster than type parameters. document is nil if the answer has none.
+//
+//go:noinline
+func add(name string, rule Rule, request, answer, document any) *Call {
+	c := &Call{Name: name, Rule: rule, Request: reflect.TypeOf(request).Elem(), Answer: reflect.TypeOf(answer).Elem()}
+	if document != nil {
+		c.Document = reflect.TypeOf(document).Elem()
+	}
 	table = append(table, c)
 	return c
 }
 
 // The shapes of calls. R is the request, A the document of an answer, and M an answer that is a message of its own.
+// Their methods are compiled once for every call in the table, so they only convert types, are not inlined, and Call is
+// not embedded.
 type (
 	// One answers with a document.
-	One[R, A any] struct{ *Call }
+	One[R, A any] struct{ Call *Call }
 	// Many answers with a list of documents.
-	Many[R, A any] struct{ *Call }
+	Many[R, A any] struct{ Call *Call }
 	// Done answers with nothing.
-	Done[R any] struct{ *Call }
+	Done[R any] struct{ Call *Call }
 	// Message answers with a message.
-	Message[R, M any] struct{ *Call }
+	Message[R, M any] struct{ Call *Call }
 	// Stream answers with many messages.
-	Stream[R, M any] struct{ *Call }
+	Stream[R, M any] struct{ Call *Call }
 	// Upload takes many messages.
-	Upload[R, M any] struct{ *Call }
+	Upload[R, M any] struct{ Call *Call }
 	// Talk carries frames both ways.
-	Talk struct{ *Call }
+	Talk struct{ Call *Call }
 )
 
 func one[R, A any](name string, rule Rule) One[R, A] {
-	return One[R, A]{add[R, pb.Document](name, rule, reflect.TypeFor[A]())}
+	return One[R, A]{add(name, rule, (*R)(nil), (*pb.Document)(nil), (*A)(nil))}
 }
 
 func many[R, A any](name string, rule Rule) Many[R, A] {
-	return Many[R, A]{add[R, pb.Documents](name, rule, reflect.TypeFor[A]())}
+	return Many[R, A]{add(name, rule, (*R)(nil), (*pb.Documents)(nil), (*A)(nil))}
 }
 
-func done[R any](name string, rule Rule) Done[R] { return Done[R]{add[R, pb.Empty](name, rule, nil)} }
+func done[R any](name string, rule Rule) Done[R] {
+	return Done[R]{add(name, rule, (*R)(nil), (*pb.Empty)(nil), nil)}
+}
 
 func message[R, M any](name string, rule Rule) Message[R, M] {
-	return Message[R, M]{add[R, M](name, rule, nil)}
+	return Message[R, M]{add(name, rule, (*R)(nil), (*M)(nil), nil)}
 }
 
 func stream[R, M any](name string, rule Rule) Stream[R, M] {
-	return Stream[R, M]{add[R, M](name, rule, nil)}
+	return Stream[R, M]{add(name, rule, (*R)(nil), (*M)(nil), nil)}
 }
 
 // feed is a stream of documents.
 func feed[R, A any](name string, rule Rule) Stream[R, pb.Document] {
-	return Stream[R, pb.Document]{add[R, pb.Document](name, rule, reflect.TypeFor[A]())}
+	return Stream[R, pb.Document]{add(name, rule, (*R)(nil), (*pb.Document)(nil), (*A)(nil))}
 }
 
 // upload takes the type of the documents in M; nil if it has none.
 func upload[R, M any](name string, rule Rule, document reflect.Type) Upload[R, M] {
-	return Upload[R, M]{add[R, M](name, rule, document)}
+	c := add(name, rule, (*R)(nil), (*M)(nil), nil)
+	c.Document = document
+	return Upload[R, M]{c}
 }
 
-func talk(name string, rule Rule) Talk { return Talk{add[pb.Frame, pb.Frame](name, rule, nil)} }
+func talk(name string, rule Rule) Talk {
+	return Talk{add(name, rule, (*pb.Frame)(nil), (*pb.Frame)(nil), nil)}
+}
 
 // Handler is a call with what answers it. Its errors become the status of the call.
 type Handler struct {
@@ -104,28 +119,36 @@ type Handler struct {
 }
 
 // Handle returns the handler of the call.
+//
+//go:noinline
 func (c One[R, A]) Handle(f func(context.Context, *R) (*A, error)) Handler {
-	return unary(c.Call, f, func(a *A) *pb.Document { return pb.Doc(a) })
+	return unary(c.Call, func(ctx context.Context, r any) (any, error) { return f(ctx, r.(*R)) }, asDocument)
 }
 
 // Handle returns the handler of the call.
+//
+//go:noinline
 func (c Many[R, A]) Handle(f func(context.Context, *R) ([]A, error)) Handler {
-	return unary(c.Call, f, pb.Docs[A])
+	return unary(c.Call, func(ctx context.Context, r any) (any, error) { return f(ctx, r.(*R)) }, asDocuments)
 }
 
 // Handle returns the handler of the call.
+//
+//go:noinline
 func (c Done[R]) Handle(f func(context.Context, *R) error) Handler {
-	return Message[R, pb.Empty](c).Handle(func(ctx context.Context, r *R) (*pb.Empty, error) {
-		return &pb.Empty{}, f(ctx, r)
-	})
+	return unary(c.Call, func(ctx context.Context, r any) (any, error) { return &pb.Empty{}, f(ctx, r.(*R)) }, asMessage)
 }
 
 // Handle returns the handler of the call.
+//
+//go:noinline
 func (c Message[R, M]) Handle(f func(context.Context, *R) (*M, error)) Handler {
-	return unary(c.Call, f, func(m *M) *M { return m })
+	return unary(c.Call, func(ctx context.Context, r any) (any, error) { return f(ctx, r.(*R)) }, asMessage)
 }
 
 // Handle returns the handler of the call.
+//
+//go:noinline
 func (c Stream[R, M]) Handle(f func(*R, grpc.ServerStreamingServer[M]) error) Handler {
 	return Handler{Call: c.Call, stream: func(_ any, s grpc.ServerStream) error {
 		r := new(R)
@@ -137,6 +160,8 @@ func (c Stream[R, M]) Handle(f func(*R, grpc.ServerStreamingServer[M]) error) Ha
 }
 
 // Handle returns the handler of the call.
+//
+//go:noinline
 func (c Upload[R, M]) Handle(f func(grpc.ClientStreamingServer[R, M]) error) Handler {
 	return Handler{Call: c.Call, stream: func(_ any, s grpc.ServerStream) error {
 		return pb.Error(f(&grpc.GenericServerStream[R, M]{ServerStream: s}))
@@ -150,10 +175,24 @@ func (c Talk) Handle(f func(grpc.BidiStreamingServer[pb.Frame, pb.Frame]) error)
 	}}
 }
 
-func unary[R, A, M any](c *Call, f func(context.Context, *R) (A, error), encode func(A) *M) Handler {
+func asMessage(message any) any { return message }
+
+func asDocument(object any) any { return pb.Doc(object) }
+
+func asDocuments(slice any) any {
+	list := reflect.ValueOf(slice)
+	objects := make([]any, list.Len())
+	for i := range objects {
+		objects[i] = list.Index(i).Interface()
+	}
+	return pb.Docs(objects)
+}
+
+// unary returns the handler of a call without streams. encode turns the result of f into the message for the wire.
+func unary(c *Call, f grpc.UnaryHandler, encode func(any) any) Handler {
 	info := &grpc.UnaryServerInfo{FullMethod: c.Path()}
 	answer := func(ctx context.Context, r any) (any, error) {
-		a, err := f(ctx, r.(*R))
+		a, err := f(ctx, r)
 		if err != nil {
 			return nil, pb.Error(err)
 		}
@@ -162,7 +201,7 @@ func unary[R, A, M any](c *Call, f func(context.Context, *R) (A, error), encode 
 	return Handler{Call: c, unary: func(
 		_ any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor,
 	) (any, error) {
-		r := new(R)
+		r := reflect.New(c.Request).Interface()
 		if err := decode(r); err != nil {
 			return nil, err
 		}

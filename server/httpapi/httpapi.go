@@ -175,7 +175,7 @@ func (x *exchange) readBody(ctx context.Context) ([]byte, error) {
 	_ = connection.SetReadDeadline(time.Now().Add(bodyTime)) // fails only in tests
 	body, err := io.ReadAll(io.LimitReader(x.r.Body, strangerMax+1))
 	if err == nil && len(body) > strangerMax {
-		if err := x.conn.Invoke(ctx, calls.GetCaller.Path(), &pb.GetCallerRequest{}, &pb.Document{}); err != nil {
+		if err := x.conn.Invoke(ctx, calls.GetCaller.Call.Path(), &pb.GetCallerRequest{}, &pb.Document{}); err != nil {
 			return nil, err
 		}
 		var rest []byte
