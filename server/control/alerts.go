@@ -41,7 +41,7 @@ const seriesKept, labelsMax = 3, 200
 func (s *Server) AlertSeries(ctx context.Context, app api.AppName, query string) (series []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, valueMax)
 	defer cancel()
-	c := &collector{Server: s, ctx: ctx, app: app, own: true}
+	c := &collector{server: s, ctx: ctx, app: app, own: true}
 	q, err := s.promQL.engine.NewInstantQuery(ctx, c, promql.NewPrometheusQueryOpts(false, freshMax), query, s.cfg.Now())
 	answer, err := queryResult(ctx, q, err)
 	if err != nil {

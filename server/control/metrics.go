@@ -62,7 +62,7 @@ func (s *Server) QueryMetrics(ctx context.Context, r *pb.MetricsRequest) (*api.M
 		return nil, err
 	}
 	defer done()
-	c := &collector{Server: s, ctx: ctx, app: api.AppName(r.GetApp())}
+	c := &collector{server: s, ctx: ctx, app: api.AppName(r.GetApp())}
 	answer, err := s.answerQuery(ctx, c, q)
 	if err != nil {
 		return nil, queryError(ctx, err)
@@ -189,7 +189,7 @@ func (s *Server) queryValue(
 	}
 	ctx, cancel := context.WithTimeout(ctx, valueMax)
 	defer cancel()
-	c := &collector{Server: s, ctx: ctx, app: app, own: true, hidden: hidden}
+	c := &collector{server: s, ctx: ctx, app: app, own: true, hidden: hidden}
 	q, err := s.promQL.engine.NewInstantQuery(ctx, c, promql.NewPrometheusQueryOpts(false, freshMax), query, s.cfg.Now())
 	answer, err := queryResult(ctx, q, err)
 	switch {
@@ -212,8 +212,8 @@ func (s *Server) queryValue(
 // scrapeProblems says why metrics of the app are missing, as the end of a sentence; "" if nodes know of no reason.
 func (c *collector) scrapeProblems() (text string) {
 	const shownMax = 3
-	q, err := c.promQL.engine.NewInstantQuery(c.ctx, c, promql.NewPrometheusQueryOpts(false, freshMax),
-		`sort_desc(count by (service, problem) (scrape_problem))`, c.cfg.Now())
+	q, err := c.server.promQL.engine.NewInstantQuery(c.ctx, c, promql.NewPrometheusQueryOpts(false, freshMax),
+		`sort_desc(count by (service, problem) (scrape_problem))`, c.server.cfg.Now())
 	answer, err := queryResult(c.ctx, q, err)
 	if err != nil {
 		return ""

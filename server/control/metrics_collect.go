@@ -31,7 +31,7 @@ const (
 
 // collector fetches series from the nodes for one query.
 type collector struct {
-	*Server
+	server *Server
 
 	ctx context.Context //nolint:containedctx // the engine asks for a Querier without one
 	app api.AppName     // "" is all that the caller may see
@@ -132,8 +132,8 @@ type collection struct {
 func (c *collector) collect(ctx context.Context, q history.Query) (*collection, error) {
 	found := &collection{query: q, visible: c.visible, names: q.Names, series: map[string][]point{}}
 	q.Names, q.Notes = q.Names && !c.needsTimes(q), !c.own
-	if c.cfg.History != nil {
-		if err := c.cfg.History(q, found.add); err != nil {
+	if c.server.cfg.History != nil {
+		if err := c.server.cfg.History(q, found.add); err != nil {
 			return nil, err
 		}
 	}
@@ -172,8 +172,8 @@ func (f *collection) lack(err error) {
 // needsTimes reports whether only the times of its values can tell that a series is one of the caller's apps, and not
 // one of another app with the same name. Nodes list the series of whole hours.
 func (c *collector) needsTimes(q history.Query) bool {
-	v := c.cfg.Store.View()
-	t, limited := c.limitedToken(c.ctx, v)
+	v := c.server.cfg.Store.View()
+	t, limited := c.server.limitedToken(c.ctx, v)
 	if !limited {
 		return false
 	}
@@ -196,12 +196,12 @@ func (c *collector) needsTimes(q history.Query) bool {
 
 // visible returns the times of which the caller may see a series. Those without an app are about the rack.
 func (c *collector) visible(pairs []string) state.Spans {
-	v, app := c.cfg.Store.View(), api.AppName(label(pairs, "app"))
+	v, app := c.server.cfg.Store.View(), api.AppName(label(pairs, "app"))
 	switch {
 	case c.app != app && (c.own || c.app != ""):
 		return nil
 	case !c.own:
-		return c.spans(c.ctx, v, app)
+		return c.server.spans(c.ctx, v, app)
 	case c.hidden != nil && c.hidden(pairs):
 		return nil
 	}
@@ -227,7 +227,7 @@ func (c *collector) fetch(
 ) error {
 	ctx, cancel := context.WithTimeout(ctx, nodeMax)
 	defer cancel()
-	stream, err := c.cfg.Agents.OpenStream(ctx, node, &pb.Open{Kind: "metrics", Query: pb.Marshal(q)})
+	stream, err := c.server.cfg.Agents.OpenStream(ctx, node, &pb.Open{Kind: "metrics", Query: pb.Marshal(q)})
 	if err != nil {
 		return err
 	}
@@ -305,16 +305,17 @@ type metricSource struct {
 // machines returns the nodes to ask, and the other servers. Their metrics are about themselves and the rack, so only
 // those may see them who may see every app.
 func (c *collector) machines(q history.Query) (out []metricSource) {
-	for n := range c.cfg.Store.View().Nodes() {
+	for n := range c.server.cfg.Store.View().Nodes() {
 		if n.Status == api.NodeReady && allows(q, "instance", n.Name) {
 			out = append(out, metricSource{id: n.ID, name: "node " + n.Name})
 		}
 	}
-	if c.own || c.app != "" || c.cfg.Members == nil || !allows(q, "app", "") || !allows(q, "job", "slipway-server") ||
-		aboutNodes(q) || !c.cfg.Callers.Visible(c.ctx, "") {
+	if c.own || c.app != "" || c.server.cfg.Members == nil ||
+		!allows(q, "app", "") || !allows(q, "job", "slipway-server") ||
+		aboutNodes(q) || !c.server.cfg.Callers.Visible(c.ctx, "") {
 		return out
 	}
-	servers, err := c.cfg.Members.Servers()
+	servers, err := c.server.cfg.Members.Servers()
 	if err != nil {
 		return append(out, metricSource{name: "the other servers", err: err})
 	}

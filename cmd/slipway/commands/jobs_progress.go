@@ -16,7 +16,7 @@ const barWidth, jobLineEvery = 30, 10 * time.Second
 // jobProgress shows how far a job is: as a bar that is drawn again, or as lines. If it is quiet, it says only why the
 // job waits.
 type jobProgress struct {
-	CLI
+	cli          CLI
 	drawn, quiet bool
 
 	mu   sync.Mutex // of the streams
@@ -33,21 +33,21 @@ func (p *jobProgress) show(j api.JobInfo) {
 	} else if p.quiet {
 		return
 	}
-	switch now := p.Now(); {
+	switch now := p.cli.Now(); {
 	case p.drawn:
 		done := (j.Succeeded + j.Failed) * barWidth / max(1, j.Tasks)
 		text = "[" + strings.Repeat("#", done) + strings.Repeat(".", barWidth-done) + "] " + text
-		columns := max(40, int(shell.TerminalSize(p.Screen(p.Err)).Cols))
-		fmt.Fprintf(p.Err, "\r\x1b[K%s", shell.Cut(text, columns-1))
+		columns := max(40, int(shell.TerminalSize(p.cli.Screen(p.cli.Err)).Cols))
+		fmt.Fprintf(p.cli.Err, "\r\x1b[K%s", shell.Cut(text, columns-1))
 	case text != p.last && (j.Running == 0 || now.Sub(p.at) >= jobLineEvery):
 		p.last, p.at = text, now
-		fmt.Fprintln(p.Err, text)
+		fmt.Fprintln(p.cli.Err, text)
 	}
 }
 
 // clear removes the bar.
 func (p *jobProgress) clear() {
 	if p.drawn {
-		fmt.Fprint(p.Err, "\r\x1b[K")
+		fmt.Fprint(p.cli.Err, "\r\x1b[K")
 	}
 }

@@ -168,7 +168,7 @@ func (s CLI) runJob(ctx context.Context, f *jobFlags, dir string) error {
 // waitJob shows the progress of a job, and perhaps its output, until it has ended. Its error has the exit code.
 func (s CLI) waitJob(ctx context.Context, rack *client.Client, j api.JobInfo, output bool) error {
 	id, app := j.ID, j.App
-	bar := &jobProgress{CLI: s, drawn: s.Screen(s.Err) != nil && !output, quiet: output}
+	bar := &jobProgress{cli: s, drawn: s.Screen(s.Err) != nil && !output, quiet: output}
 	printed := make(chan error, 1)
 	reading, cancel := context.WithCancel(ctx)
 	defer cancel()

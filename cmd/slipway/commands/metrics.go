@@ -79,7 +79,7 @@ func (s CLI) metricsCommand() *cobra.Command {
 }
 
 type graphs struct {
-	CLI
+	cli CLI
 
 	rack  *client.Client
 	app   api.AppName
@@ -95,7 +95,7 @@ func fill(query string, selected []string, window time.Duration) string {
 func (g graphs) ask(
 	ctx context.Context, query string, selected ...string,
 ) (api.MetricsQuery, api.MetricsAnswer, error) {
-	to := g.Now()
+	to := g.cli.Now()
 	step := max(sampleEvery, (g.since / graphWidth).Round(time.Second))
 	q := api.MetricsQuery{Query: query, From: to.Add(-g.since), To: to, Step: step}
 	if selected != nil { // that of a chart; a user's own query stays as it is
@@ -136,14 +136,14 @@ func (g graphs) service(ctx context.Context, service string) error {
 			drawn = append(drawn, draw(q, c.title, c.unit, one.Points))
 		}
 	}
-	return g.Print(all, func() error {
+	return g.cli.Print(all, func() error {
 		for _, w := range slices.Sorted(maps.Keys(warnings)) {
-			fmt.Fprintln(g.Err, shell.Clean("note: "+w))
+			fmt.Fprintln(g.cli.Err, shell.Clean("note: "+w))
 		}
 		if len(drawn) == 0 {
-			return g.Println("There are no metrics yet. The first ones appear a minute after a process has started.")
+			return g.cli.Println("There are no metrics yet. The first ones appear a minute after a process has started.")
 		}
-		return g.Println(strings.Join(drawn, "\n\n"))
+		return g.cli.Println(strings.Join(drawn, "\n\n"))
 	})
 }
 
@@ -153,22 +153,22 @@ func (g graphs) query(ctx context.Context, query string) error {
 	if err != nil {
 		return err
 	}
-	return g.Print(answer, func() error {
+	return g.cli.Print(answer, func() error {
 		for _, w := range answer.Warnings {
-			fmt.Fprintln(g.Err, shell.Clean("note: "+w))
+			fmt.Fprintln(g.cli.Err, shell.Clean("note: "+w))
 		}
 		if len(answer.Series) == 0 {
-			return g.Println("No series match the query. For metrics that belong to no app, add --rack-wide.")
+			return g.cli.Println("No series match the query. For metrics that belong to no app, add --rack-wide.")
 		}
 		last := func(s api.MetricsSeries) float64 { return s.Points[len(s.Points)-1].Value }
 		slices.SortStableFunc(answer.Series, func(a, b api.MetricsSeries) int { return cmp.Compare(last(b), last(a)) })
 		for _, one := range answer.Series[:min(len(answer.Series), graphsMax)] {
-			if err := g.Println(draw(q, name(one.Labels), "", one.Points) + "\n"); err != nil {
+			if err := g.cli.Println(draw(q, name(one.Labels), "", one.Points) + "\n"); err != nil {
 				return err
 			}
 		}
 		if more := len(answer.Series) - graphsMax; more > 0 {
-			return g.Println(fmt.Sprintf("%d more series are not shown. Sum them up, as in: sum by (service) (...)", more))
+			return g.cli.Println(fmt.Sprintf("%d more series are not shown. Sum them up, as in: sum by (service) (...)", more))
 		}
 		return nil
 	})

@@ -116,8 +116,8 @@ func (r restore) toPoint(ctx context.Context, from api.ResourceName, m api.When,
 		err = p.Refusal(r.app, from, r.into)
 	}
 	if err == nil && !yes {
-		err = r.Confirm(ctx, fmt.Sprintf("Replace all data of %s of %s with what %s had at %s, %s?", r.into, r.app, from,
-			api.FormatMoment(p.At.Truncate(time.Second)), r.Ago(p.At)))
+		err = r.cli.Confirm(ctx, fmt.Sprintf("Replace all data of %s of %s with what %s had at %s, %s?", r.into, r.app, from,
+			api.FormatMoment(p.At.Truncate(time.Second)), r.cli.Ago(p.At)))
 	}
 	if err != nil {
 		return restored{}, err

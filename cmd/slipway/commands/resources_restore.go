@@ -33,7 +33,7 @@ func (s CLI) restoreResourceCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			r := restore{CLI: s, rack: rack, app: app, into: api.ResourceName(cmp.Or(to, args[0]))}
+			r := restore{cli: s, rack: rack, app: app, into: api.ResourceName(cmp.Or(to, args[0]))}
 			done, err := r.choose(ctx, args, moment, yes, noBackup)
 			if err != nil {
 				return err
@@ -79,8 +79,8 @@ func (r restore) choose(ctx context.Context, args []string, m *api.When, yes, no
 	}
 	r.noteBackup()
 	if !yes {
-		if err := r.Confirm(ctx, fmt.Sprintf("Replace all data of %s of %s with backup %s, created %s?", r.into, r.app,
-			r.backup.ID, r.Ago(r.backup.Created))); err != nil {
+		if err := r.cli.Confirm(ctx, fmt.Sprintf("Replace all data of %s of %s with backup %s, created %s?", r.into, r.app,
+			r.backup.ID, r.cli.Ago(r.backup.Created))); err != nil {
 			return restored{}, err
 		}
 	}
@@ -89,7 +89,7 @@ func (r restore) choose(ctx context.Context, args []string, m *api.When, yes, no
 
 // restore is one restore of a backup.
 type restore struct {
-	CLI
+	cli    CLI
 	rack   *client.Client
 	app    api.AppName
 	backup api.Backup
@@ -116,7 +116,7 @@ func (r restore) noteBackup() {
 		note += "; in a new volume, other databases and roles will not be there"
 	}
 	if note != "" {
-		fmt.Fprintf(r.Err, "Note on backup %s: %s\n", r.backup.ID, shell.OneLine(note))
+		fmt.Fprintf(r.cli.Err, "Note on backup %s: %s\n", r.backup.ID, shell.OneLine(note))
 	}
 }
 
@@ -128,13 +128,13 @@ func (r restore) run(ctx context.Context, noBackup bool) (restored, error) {
 	}
 	done := restored{Resource: r.into, Restored: r.backup.ID}
 	if err == nil {
-		done.Before, err = r.awaitSaved(ctx, r.rack, &op)
+		done.Before, err = r.cli.awaitSaved(ctx, r.rack, &op)
 	}
 	if err != nil {
 		return done, err
 	}
 	return r.finish(&done, func(line *shell.Activity) (api.VolumeStatus, error) {
-		return r.awaitData(ctx, r.rack, &op, line)
+		return r.cli.awaitData(ctx, r.rack, &op, line)
 	})
 }
 
@@ -148,8 +148,8 @@ func (r restore) fill(ctx context.Context, done restored, begin func() (api.Volu
 		if p := begun.Restore.Point; p != nil {
 			done.At, done.Restored = p.At, p.Base
 		}
-		return r.awaitChange(ctx, r.rack, &begun, begun.Restore.Course, line, func(v *api.VolumeStatus) (bool, error) {
-			return v.AwaitRestore(begun.Restore.Into.Number, v.Ready, r.Now())
+		return r.cli.awaitChange(ctx, r.rack, &begun, begun.Restore.Course, line, func(v *api.VolumeStatus) (bool, error) {
+			return v.AwaitRestore(begun.Restore.Into.Number, v.Ready, r.cli.Now())
 		})
 	})
 }
@@ -157,7 +157,7 @@ func (r restore) fill(ctx context.Context, done restored, begin func() (api.Volu
 // finish calls await, which returns when the restored data are in use, and says how to go back.
 func (r restore) finish(done *restored, await func(*shell.Activity) (api.VolumeStatus, error)) (restored, error) {
 	var now api.VolumeStatus
-	err := r.LongStep("Restoring "+string(r.into), func(line *shell.Activity) (_ string, err error) {
+	err := r.cli.LongStep("Restoring "+string(r.into), func(line *shell.Activity) (_ string, err error) {
 		if now, err = await(line); err != nil {
 			return "", err
 		}
@@ -168,10 +168,10 @@ func (r restore) finish(done *restored, await func(*shell.Activity) (api.VolumeS
 	}
 	done.Generation, done.Node = now.Current.Number, now.Current.NodeName
 	if r.backup.Partial() {
-		r.Say("Other databases and roles were not restored: backup %s has only the database of the app.", r.backup.ID)
+		r.cli.Say("Other databases and roles were not restored: backup %s has only the database of the app.", r.backup.ID)
 	}
-	r.sayKept(&now, string(r.into))
-	r.adviseRackBackup()
+	r.cli.sayKept(&now, string(r.into))
+	r.cli.adviseRackBackup()
 	return *done, nil
 }
 

@@ -34,10 +34,10 @@ func (r restore) saveFirst(ctx context.Context) (api.BackupID, error) {
 	if err != nil || begun.ID == "" {
 		return "", err
 	}
-	b, err := r.awaitBackup(ctx, r.rack, r.app, "Backing up "+string(r.into),
+	b, err := r.cli.awaitBackup(ctx, r.rack, r.app, "Backing up "+string(r.into),
 		func() (api.Backup, error) { return begun, nil })
 	if b.Status == api.BackupFailed || b.Status == api.BackupDamaged {
-		r.Say("The restore goes on without it: %s", shell.OneLine(err.Error()))
+		r.cli.Say("The restore goes on without it: %s", shell.OneLine(err.Error()))
 		return "", nil
 	}
 	return b.ID, err
@@ -57,12 +57,12 @@ func (r restore) inPlace(ctx context.Context) (api.BackupID, error) {
 		return "", api.Errorf(api.CodeConflict,
 			"backup %s is the oldest, and this rack would delete it when it backs up the present data; nothing was changed; delete another backup first, or upgrade the rack: slipway rack upgrade", r.backup.ID)
 	}
-	before, err := r.backUp(ctx, r.rack, r.app, r.into)
+	before, err := r.cli.backUp(ctx, r.rack, r.app, r.into)
 	if err != nil {
 		return "", fmt.Errorf("%w; to restore a database that cannot be backed up, upgrade the rack: slipway rack upgrade",
 			err)
 	}
-	if err := r.Step("Restoring "+string(r.into), func() (string, error) {
+	if err := r.cli.Step("Restoring "+string(r.into), func() (string, error) {
 		return "", r.rack.Restore(ctx, r.app, r.backup.ID, r.into)
 	}); err != nil {
 		return "", fmt.Errorf("%w; the old data of %s is in backup %s", err, r.into, before.ID)
@@ -77,14 +77,14 @@ func (r *volumeRestore) restoreInSteps(
 	if before, err = r.saveFirst(ctx, rack, app, source, chosen); err != nil {
 		return now, "", fmt.Errorf("%w; nothing was restored; to go on without a backup, add --no-backup", err)
 	}
-	err = r.Step("Restoring the volumes of "+ownerOf(source), func() (string, error) {
+	err = r.cli.Step("Restoring the volumes of "+ownerOf(source), func() (string, error) {
 		begun, err := rack.RestoreVolume(ctx, app,
 			client.VolumeRestore{From: source.App, Volume: source.ID, Backup: chosen, Path: r.path})
 		if err != nil {
 			return "", err
 		}
-		now, err = r.awaitVolume(ctx, rack, &begun, func(v *api.VolumeStatus) (bool, error) {
-			return v.AwaitRestore(begun.Restore.Into.Number, v.Ready || v.Idle, r.Now())
+		now, err = r.cli.awaitVolume(ctx, rack, &begun, func(v *api.VolumeStatus) (bool, error) {
+			return v.AwaitRestore(begun.Restore.Into.Number, v.Ready || v.Idle, r.cli.Now())
 		})
 		return fmt.Sprintf("backup %s, on node %s", chosen, now.Current.NodeName), err
 	})
@@ -103,7 +103,7 @@ func (r *volumeRestore) saveFirst(
 		alike := v.Service == source.Service && v.Slot == source.Slot ||
 			slices.ContainsFunc(v.Shared, func(name string) bool { return slices.Contains(source.Shared, name) })
 		if v.Loss == nil && (v.ID == source.ID || app != source.App && alike) {
-			b, err := r.backUpVolume(ctx, rack, &v, chosen)
+			b, err := r.cli.backUpVolume(ctx, rack, &v, chosen)
 			return b.ID, err
 		}
 	}

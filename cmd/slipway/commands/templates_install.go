@@ -24,13 +24,13 @@ import (
 
 // templateInstall has the flags of `templates install`.
 type templateInstall struct {
-	CLI
+	cli CLI
 	templates.Options
 	yes bool
 }
 
 func (s CLI) installTemplateCommand() *cobra.Command {
-	i := &templateInstall{CLI: s}
+	i := &templateInstall{cli: s}
 	c := s.NewCommand(shell.Command{
 		Use: "install NAME [VARIABLE=VALUE...]", Short: "Create an app from a template", Args: shell.Between(1, -1),
 		Long: "Show the files of a template, ask, and deploy it as a new app. Its secrets are generated, it gets the\n" +
@@ -44,9 +44,9 @@ func (s CLI) installTemplateCommand() *cobra.Command {
 }
 
 func (i *templateInstall) run(ctx context.Context, args []string) error {
-	rack, err := i.Connect(ctx)
+	rack, err := i.cli.Connect(ctx)
 	if err == nil && len(args) > 1 {
-		i.Set, err = i.variables(ctx, args[1:], false)
+		i.Set, err = i.cli.variables(ctx, args[1:], false)
 	}
 	if err != nil {
 		return err
@@ -55,7 +55,7 @@ func (i *templateInstall) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	app := api.AppName(cmp.Or(i.AppFlag, draft.Name(path.Base(t.Name))))
+	app := api.AppName(cmp.Or(i.cli.AppFlag, draft.Name(path.Base(t.Name))))
 	if _, err := rack.App(ctx, app); api.CodeOf(err) != api.CodeNotFound {
 		return cmp.Or[error](err, api.Errorf(api.CodeConflict, "app %s exists already; choose another name with -a", app))
 	}
@@ -64,13 +64,13 @@ func (i *templateInstall) run(ctx context.Context, args []string) error {
 		return err
 	}
 	if !i.yes {
-		fmt.Fprintf(i.Err, "%s\n\n", describeTemplate(t))
+		fmt.Fprintf(i.cli.Err, "%s\n\n", describeTemplate(t))
 	}
 	for _, warning := range slices.Concat(project.Warnings, m.Compose.Warnings) {
-		i.Say("warning: %s", shell.OneLine(warning))
+		i.cli.Say("warning: %s", shell.OneLine(warning))
 	}
 	if !i.yes {
-		if err := i.Confirm(ctx, fmt.Sprintf("Install %s as the app %s?", t.Name, app)); err != nil {
+		if err := i.cli.Confirm(ctx, fmt.Sprintf("Install %s as the app %s?", t.Name, app)); err != nil {
 			return err
 		}
 	}
@@ -81,7 +81,7 @@ func (i *templateInstall) run(ctx context.Context, args []string) error {
 func (i *templateInstall) install(
 	ctx context.Context, rack *client.Client, app api.AppName, project *templates.Project, m source.ManifestFile,
 ) error {
-	if err := i.Step("Creating "+string(app), func() (string, error) {
+	if err := i.cli.Step("Creating "+string(app), func() (string, error) {
 		_, err := rack.CreateApp(ctx, app)
 		return "", err
 	}); err != nil {
@@ -101,12 +101,12 @@ func (i *templateInstall) install(
 		}
 		return err
 	}
-	b, err := i.followBuild(ctx, rack, app, *result.Build)
+	b, err := i.cli.followBuild(ctx, rack, app, *result.Build)
 	if err == nil {
-		err = i.AfterBuild(ctx, rack, app, b, PromoteFlags{Wait: true})
+		err = i.cli.AfterBuild(ctx, rack, app, b, PromoteFlags{Wait: true})
 	}
 	if len(project.Env) > 0 {
-		i.Say("To see %s: slipway env -a %s", strings.Join(slices.Sorted(maps.Keys(project.Env)), ", "), app)
+		i.cli.Say("To see %s: slipway env -a %s", strings.Join(slices.Sorted(maps.Keys(project.Env)), ", "), app)
 	}
 	return err
 }

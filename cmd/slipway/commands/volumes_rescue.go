@@ -31,7 +31,7 @@ func (r *volumeRestore) rescue(
 		names = append(names, one.To)
 	}
 	if !r.yes {
-		if err := r.Confirm(ctx, fmt.Sprintf("Put %s of process %s into the volumes of %s, and restart it? A database "+
+		if err := r.cli.Confirm(ctx, fmt.Sprintf("Put %s of process %s into the volumes of %s, and restart it? A database "+
 			"replaces the one that is there.", shell.OneLine(strings.Join(names, " and ")), id, service)); err != nil {
 			return err
 		}
@@ -41,22 +41,22 @@ func (r *volumeRestore) rescue(
 			client.RestoreRequest{Process: id, Stray: one.Path, Path: one.To, Save: i == 0 && !r.noBackup})
 		var before api.BackupID
 		if err == nil {
-			before, err = r.awaitSaved(ctx, rack, &op)
+			before, err = r.cli.awaitSaved(ctx, rack, &op)
 		}
 		if err == nil {
-			err = r.LongStep("Moving "+shell.OneLine(one.Path), func(line *shell.Activity) (string, error) {
-				_, err := r.awaitData(ctx, rack, &op, line)
+			err = r.cli.LongStep("Moving "+shell.OneLine(one.Path), func(line *shell.Activity) (string, error) {
+				_, err := r.cli.awaitData(ctx, rack, &op, line)
 				return fmt.Sprintf("%s, at %s", one.Size, shell.OneLine(one.To)), err
 			})
 		}
 		if before != "" {
-			defer r.Say("What was there before is in backup %s.", before)
+			defer r.cli.Say("What was there before is in backup %s.", before)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return r.Print(all, shell.Nothing)
+	return r.cli.Print(all, shell.Nothing)
 }
 
 // toRescue returns the strays of a process that the flags choose, if the service has a volume for each.

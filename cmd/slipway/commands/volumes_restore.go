@@ -15,13 +15,13 @@ import (
 
 // volumeRestore has the flags of `volumes restore`.
 type volumeRestore struct {
-	CLI
+	cli           CLI
 	from, path    string
 	yes, noBackup bool
 }
 
 func (s CLI) restoreVolumesCommand() *cobra.Command {
-	r := &volumeRestore{CLI: s}
+	r := &volumeRestore{cli: s}
 	c := s.NewCommand(shell.Command{
 		Use: "restore SERVICE|ID [BACKUP|PROCESS]", Short: "Restore the volumes of a service, or one path",
 		Args: shell.Between(1, 2),
@@ -45,7 +45,7 @@ func (s CLI) restoreVolumesCommand() *cobra.Command {
 }
 
 func (r *volumeRestore) run(ctx context.Context, args []string) error {
-	rack, app, err := r.Open(ctx)
+	rack, app, err := r.cli.Open(ctx)
 	if err != nil {
 		return err
 	}
@@ -64,11 +64,11 @@ func (r *volumeRestore) run(ctx context.Context, args []string) error {
 		what = fmt.Sprintf("%q", r.path)
 	}
 	if b.Message != "" {
-		fmt.Fprintf(r.Err, "Note on backup %s: %s\n", b.ID, shell.OneLine(b.Message))
+		fmt.Fprintf(r.cli.Err, "Note on backup %s: %s\n", b.ID, shell.OneLine(b.Message))
 	}
 	if !r.yes {
-		if err := r.Confirm(ctx, fmt.Sprintf("Replace %s of %s of %s with backup %s, created %s, and restart it?", what,
-			ownerOf(source), app, b.ID, r.Ago(b.Created))); err != nil {
+		if err := r.cli.Confirm(ctx, fmt.Sprintf("Replace %s of %s of %s with backup %s, created %s, and restart it?", what,
+			ownerOf(source), app, b.ID, r.cli.Ago(b.Created))); err != nil {
 			return err
 		}
 	}
@@ -77,13 +77,13 @@ func (r *volumeRestore) run(ctx context.Context, args []string) error {
 		return err
 	}
 	if before != "" {
-		r.Say("What was there before is in backup %s.", before)
+		r.cli.Say("What was there before is in backup %s.", before)
 	}
 	if r.path == "" {
-		r.sayKept(&now, string(now.ID))
-		r.adviseRackBackup()
+		r.cli.sayKept(&now, string(now.ID))
+		r.cli.adviseRackBackup()
 	}
-	return r.Print(now.VolumeRecord, shell.Nothing)
+	return r.cli.Print(now.VolumeRecord, shell.Nothing)
 }
 
 // restore restores a backup of volumes into an app, and waits until the service is ready, if it should run. Only a path
@@ -98,13 +98,13 @@ func (r *volumeRestore) restore(
 		return r.restoreInSteps(ctx, rack, app, source, chosen)
 	}
 	if err == nil {
-		before, err = r.awaitSaved(ctx, rack, &op)
+		before, err = r.cli.awaitSaved(ctx, rack, &op)
 	}
 	if err != nil {
 		return now, "", err
 	}
-	err = r.LongStep("Restoring the volumes of "+ownerOf(source), func(line *shell.Activity) (_ string, err error) {
-		now, err = r.awaitData(ctx, rack, &op, line)
+	err = r.cli.LongStep("Restoring the volumes of "+ownerOf(source), func(line *shell.Activity) (_ string, err error) {
+		now, err = r.cli.awaitData(ctx, rack, &op, line)
 		if op.Reason == api.ReasonUnsaved { // the exit code is that of a backup which has failed
 			err = api.Errorf(api.CodeInternal, "%w", err)
 		}

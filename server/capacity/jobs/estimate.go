@@ -16,10 +16,10 @@ import (
 const estimateMax, roundsMax = 200_000, 100
 
 // withoutTasks is a rack on which no task runs.
-type withoutTasks struct{ *state.View }
+type withoutTasks struct{ scheduler.State }
 
 func (v withoutTasks) Used(node api.NodeID) api.Usage {
-	used := v.View.Used(node)
+	used := v.State.Used(node)
 	for p := range v.TransientOn(node) {
 		if p.Kind == api.KindTask {
 			used = used.Without(p)

@@ -20,7 +20,7 @@ const roomsApp api.AppName = "(room)"
 
 // Missing returns how many copies would have no place in the pool of a trial, in the end. Nothing is changed.
 func Missing(v *state.View, t pools.Trial, now time.Time, ids *api.IDs) (int, error) {
-	s := &trial{View: v, t: t}
+	s := &trial{State: v, t: t}
 	moved := map[api.ServiceKey]bool{}
 	for _, id := range t.Without {
 		for p := range v.ProcessesOn(id) {
@@ -57,7 +57,7 @@ func room(i int) api.ServiceKey {
 
 // trial is a state with the nodes of a trial, and a service for each of its rooms.
 type trial struct {
-	*state.View
+	scheduler.State
 	t pools.Trial
 }
 
@@ -71,7 +71,7 @@ func (s *trial) Nodes() iter.Seq[*api.Node] {
 				return
 			}
 		}
-		for n := range s.View.Nodes() {
+		for n := range s.State.Nodes() {
 			if !yield(s.drained(n)) {
 				return
 			}
@@ -102,7 +102,7 @@ func (s *trial) Node(id api.NodeID) (*api.Node, bool) {
 	if _, err := fmt.Sscanf(string(id), "(new %d)", &i); err == nil {
 		return s.added(i), true
 	}
-	n, ok := s.View.Node(id)
+	n, ok := s.State.Node(id)
 	if ok {
 		n = s.drained(n)
 	}
@@ -114,13 +114,13 @@ func (s *trial) Service(k api.ServiceKey) (*api.Service, bool) {
 	if k.App == roomsApp {
 		return &api.Service{Key: k, Want: []api.Want{{Release: api.ReleaseID(roomsApp)}}}, true
 	}
-	return s.View.Service(k)
+	return s.State.Service(k)
 }
 
 // Spec implements scheduler.State. Rooms come last.
 func (s *trial) Spec(release api.ReleaseID, service api.ServiceName) (*api.ServiceSpec, bool) {
 	if release != api.ReleaseID(roomsApp) {
-		return s.View.Spec(release, service)
+		return s.State.Spec(release, service)
 	}
 	spec := &api.ServiceSpec{Name: service, Pool: s.t.Pool}
 	if i, err := strconv.Atoi(string(service)); err == nil && i < len(s.t.Rooms) {
@@ -144,7 +144,7 @@ func (s *trial) ended(p *api.Process) *api.Process {
 
 // RecordedVolumes implements scheduler.State. Volumes leave a draining node too, so their copies may go anywhere.
 func (s *trial) RecordedVolumes(k api.ServiceKey) []*api.VolumeRecord {
-	records := s.View.RecordedVolumes(k)
+	records := s.State.RecordedVolumes(k)
 	for i, r := range records {
 		if slices.Contains(s.t.Without, r.Current.Node) && !r.PerNode {
 			records[i] = new(*r)
@@ -156,7 +156,7 @@ func (s *trial) RecordedVolumes(k api.ServiceKey) []*api.VolumeRecord {
 
 // Process implements scheduler.State.
 func (s *trial) Process(id api.ProcessID) (*api.Process, bool) {
-	p, ok := s.View.Process(id)
+	p, ok := s.State.Process(id)
 	if ok {
 		p = s.ended(p)
 	}
@@ -166,7 +166,7 @@ func (s *trial) Process(id api.ProcessID) (*api.Process, bool) {
 // ProcessesOf implements scheduler.State.
 func (s *trial) ProcessesOf(k api.ServiceKey) iter.Seq[*api.Process] {
 	return func(yield func(*api.Process) bool) {
-		for p := range s.View.ProcessesOf(k) {
+		for p := range s.State.ProcessesOf(k) {
 			if !yield(s.ended(p)) {
 				return
 			}
@@ -179,7 +179,7 @@ func (s *trial) ProcessesOn(node api.NodeID) iter.Seq[*api.Process] {
 	if slices.Contains(s.t.Without, node) {
 		return func(func(*api.Process) bool) {}
 	}
-	return s.View.ProcessesOn(node)
+	return s.State.ProcessesOn(node)
 }
 
 // TransientOn implements scheduler.State.
@@ -187,5 +187,5 @@ func (s *trial) TransientOn(node api.NodeID) iter.Seq[*api.Process] {
 	if slices.Contains(s.t.Without, node) {
 		return func(func(*api.Process) bool) {}
 	}
-	return s.View.TransientOn(node)
+	return s.State.TransientOn(node)
 }
