@@ -61,7 +61,7 @@ func TestUpgradeAndRebootUnderLoad(t *testing.T) {
 	}
 	before := processes()
 
-	l.persist("probe send unpack upgrade", "rack", "upgrade", "--package", l.deb("../..", "v0.4.0", l.bin))
+	l.persist("probe send unpack upgrade", "rack", "upgrade", "--package", l.deb("../..", "v0.5.0", l.bin))
 	l.isWhole(3, 5, "dev")
 	load.unharmed("upgrade")
 	backups, _ := filepath.Glob(l.path("rack-*.backup"))
