@@ -5,11 +5,15 @@ CLUSTER ?= .cluster
 VERSION ?= $(shell scripts/version.sh)
 LDFLAGS  = -s -w -X main.version=$(VERSION)
 
+# The compiler skips the debug data that the linker would drop, and collects garbage only when it nears 1 GiB. Neither
+# changes the programs.
+FASTER = -gcflags=all=-dwarf=false '-toolexec=env GOGC=off GOMEMLIMIT=1GiB'
+
 # As what is shipped is built; tests, the programs that they start, and other clones share what was compiled. Without
 # symbols, which traces do not need, a test links in a third of the time.
 export GO
 export CGO_ENABLED = 0
-export GOFLAGS    := $(filter-out -trimpath -ldflags=%,$(GOFLAGS)) -trimpath -ldflags=-s
+export GOFLAGS    := $(FASTER) $(filter-out $(FASTER) -trimpath -ldflags=%,$(GOFLAGS)) -trimpath -ldflags=-s
 
 .PHONY: up down cluster cluster-down test ci long lint bench peers build cli deb release reproducible audit generate
 .PHONY: reference site fmt clean help node
