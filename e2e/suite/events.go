@@ -133,7 +133,7 @@ func (r *reader) hear(e event) {
 		return
 	case "pass":
 		if at.name == "" {
-			fmt.Fprintf(r.out, "%-5s %-32s %6.1f s\n", r.verdict(at.pkg), at.pkg, e.Elapsed)
+			fmt.Fprintf(r.out, "%-5s %-32s %8s\n", r.verdict(at.pkg), at.pkg, r.duration(at, e))
 		} else if at == at.top() {
 			r.passed++
 		}
@@ -147,6 +147,14 @@ func (r *reader) hear(e event) {
 		return
 	}
 	delete(r.said, at)
+}
+
+// duration says how long the tests of a package ran, or that their result comes from Go's cache.
+func (r *reader) duration(at place, e event) string {
+	if said := r.said[at]; len(said) > 0 && strings.Contains(said[len(said)-1], "\t(cached)") {
+		return "cached"
+	}
+	return fmt.Sprintf("%.1f s", e.Elapsed)
 }
 
 // verdict returns the word for a package in which nothing has failed.

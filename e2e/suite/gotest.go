@@ -46,7 +46,8 @@ func goTest(j job, all packages, out io.Writer) (tally, error) {
 	if j.target == inCI && len(j.packages) > 1 {
 		compile(j)
 	}
-	cmd := j.command(slices.Concat([]string{"test", "-json", "-vet=off", "-count=1"}, j.flags), "-args")
+	j = withCache(j)
+	cmd := j.command(slices.Concat([]string{"test", "-json", "-vet=off"}, j.flags), "-args")
 	cmd.Args = append(cmd.Args, j.args...)
 	events, err := cmd.StdoutPipe()
 	if err != nil {
@@ -86,7 +87,7 @@ func (j job) command(before []string, after ...string) *exec.Cmd {
 		args = append(args, "./"+path)
 	}
 	cmd := exec.Command(cmp.Or(os.Getenv("GO"), "go"), append(args, after...)...)
-	// There is more memory than processor time, so compilers and tests collect garbage less often.
+	// There is more memory than processor time, so tests collect garbage less often.
 	always := []string{"GOGC=200", need.InstallVariable + "=1", need.LongVariable + "="}
 	cmd.Env = slices.Concat(os.Environ(), always, j.env)
 	cmd.Stderr = os.Stderr

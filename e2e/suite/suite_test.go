@@ -90,7 +90,7 @@ func TestCIRunsEachTestOnce(t *testing.T) {
 	}
 	want := []string{"server/x -skip=^(TestOnARack)$ -race", "e2e/y -run=^(TestBusy)$ -race",
 		"server/x -run=^(TestOnARack)$ " + together(),
-		"e2e/y -run=^$ -gcflags=slipway/...=-d=libfuzzer"}
+		"e2e/y -run=^$ -gcflags=slipway/...=-d=libfuzzer -dwarf=false"}
 	if !slices.Equal(got, want) {
 		t.Errorf("the jobs are\n%q, not\n%q", got, want)
 	}
