@@ -19,7 +19,7 @@ import (
 // askAdminToken asks a server for an admin token, with the certificate of a machine.
 func askAdminToken(t *testing.T, m *member, id *machine.Identity, name string) (secret string, err error) {
 	t.Helper()
-	conn, err := client.NewConn([]string{m.cfg.GRPCAddr}, grpc.WithNoProxy(),
+	conn, err := client.NewConn([]string{m.cfg.GRPCAddr}, grpc.WithNoProxy(), grpc.WithContextDialer(m.cfg.dial),
 		grpc.WithTransportCredentials(credentials.NewTLS(id.Client(machine.RoleServer))))
 	if err != nil {
 		t.Fatal(err)
@@ -33,53 +33,55 @@ func askAdminToken(t *testing.T, m *member, id *machine.Identity, name string) (
 // TestRootOnAServerGetsAnAdminToken from every server, and the audit log says from which. Nodes and people get none,
 // from no server. Without a leader, the error says what to do.
 func TestRootOnAServerGetsAnAdminToken(t *testing.T) {
-	all := startThree(t)
-	node, _, err := machine.Join(t.Context(), t.TempDir(), machine.Joining{
-		Servers: []string{all[0].cfg.GRPCAddr}, Token: all[0].file(t, JoinAgentTokenFile),
-		Request: &pb.JoinRequest{Role: machine.RoleAgent, Id: "n1"},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	before := len(tokens(t, all[0]))
-	for i, m := range all {
-		if _, err := askAdminToken(t, m, node, "node"); api.CodeOf(err) != api.CodeDenied {
-			t.Errorf("a node, from server %d: %v", i, err)
-		}
-		_, err := pb.NewMachinesClient(dialAs(t, m, nil).grpc).CreateAdminToken(t.Context(),
-			&pb.AdminTokenRequest{Name: "nobody", ExpiresSeconds: 3600})
-		if api.CodeOf(pb.FromError(err)) != api.CodeDenied {
-			t.Errorf("without a certificate, from server %d: %v", i, err)
-		}
-	}
-	if after := len(tokens(t, all[0])); after != before {
-		t.Errorf("%d tokens, %d before anybody was refused", after, before)
-	}
-
-	for _, m := range all {
-		own, err := machine.Open(filepath.Join(m.cfg.Dir, machineDir))
+	inVirtualTime(t, func(t *testing.T, mem *network) {
+		all := startThreeWith(t, mem.attach)
+		node, _, err := machine.Join(t.Context(), t.TempDir(), machine.Joining{
+			Servers: []string{all[0].cfg.GRPCAddr}, Token: all[0].file(t, JoinAgentTokenFile), Dial: mem.Dial,
+			Request: &pb.JoinRequest{Role: machine.RoleAgent, Id: "n1"},
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
-		name := "root-" + m.cfg.Version
-		secret, err := askAdminToken(t, m, own, name)
-		if err != nil {
-			t.Fatalf("from %s: %v", name, err)
+		before := len(tokens(t, all[0]))
+		for i, m := range all {
+			if _, err := askAdminToken(t, m, node, "node"); api.CodeOf(err) != api.CodeDenied {
+				t.Errorf("a node, from server %d: %v", i, err)
+			}
+			_, err := pb.NewMachinesClient(dialAs(t, m, nil).grpc).CreateAdminToken(t.Context(),
+				&pb.AdminTokenRequest{Name: "nobody", ExpiresSeconds: 3600})
+			if api.CodeOf(pb.FromError(err)) != api.CodeDenied {
+				t.Errorf("without a certificate, from server %d: %v", i, err)
+			}
 		}
-		checkAdminToken(t, m, name, secret)
-	}
+		if after := len(tokens(t, all[0])); after != before {
+			t.Errorf("%d tokens, %d before anybody was refused", after, before)
+		}
 
-	all[1].end()
-	all[2].end()
-	await.For(t, "end of the leadership", time.Minute, func() (string, bool) { return "", all[0].leaderID() == "" })
-	own, err := machine.Open(filepath.Join(all[0].cfg.Dir, machineDir))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := askAdminToken(t, all[0], own, "late"); err == nil || !strings.Contains(err.Error(), "the rack has no leader") ||
-		!strings.Contains(err.Error(), "systemctl status slipway-server") {
-		t.Errorf("without a leader: %v", err)
-	}
+		for _, m := range all {
+			own, err := machine.Open(filepath.Join(m.cfg.Dir, machineDir))
+			if err != nil {
+				t.Fatal(err)
+			}
+			name := "root-" + m.cfg.Version
+			secret, err := askAdminToken(t, m, own, name)
+			if err != nil {
+				t.Fatalf("from %s: %v", name, err)
+			}
+			checkAdminToken(t, m, name, secret)
+		}
+
+		all[1].end()
+		all[2].end()
+		await.For(t, "end of the leadership", time.Minute, func() (string, bool) { return "", all[0].leaderID() == "" })
+		own, err := machine.Open(filepath.Join(all[0].cfg.Dir, machineDir))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := askAdminToken(t, all[0], own, "late"); err == nil || !strings.Contains(err.Error(), "the rack has no leader") ||
+			!strings.Contains(err.Error(), "systemctl status slipway-server") {
+			t.Errorf("without a leader: %v", err)
+		}
+	})
 }
 
 func tokens(t *testing.T, m *member) []api.Token {
@@ -94,7 +96,7 @@ func tokens(t *testing.T, m *member) []api.Token {
 // checkAdminToken logs in with a token that a server created, and looks for it in the list and in the audit log.
 func checkAdminToken(t *testing.T, m *member, name, secret string) {
 	t.Helper()
-	rack, err := client.Dial(t.Context(), client.Context{Addr: m.cfg.GRPCAddr, CA: m.file(t, TrustFile), Token: secret})
+	rack, err := client.Dial(t.Context(), client.Context{Addr: m.cfg.GRPCAddr, CA: m.file(t, TrustFile), Token: secret, Dial: m.cfg.dial})
 	if err != nil {
 		t.Fatal(err)
 	}

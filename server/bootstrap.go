@@ -7,7 +7,6 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -81,11 +80,11 @@ func (s *Server) openStore() (*raftstore.Store, error) {
 		if err != nil {
 			return nil, err
 		}
-		l, err := net.Listen("tcp", s.cfg.RaftAddr)
+		l, err := s.cfg.listen(s.cfg.RaftAddr)
 		if err != nil {
 			return nil, fmt.Errorf("listen for the other servers: %w", err)
 		}
-		s.link = raftlink.New(guarded{l, s.mayBeServer}, s.identity, epoch, s.cfg.Log)
+		s.link = raftlink.New(guarded{l, s.mayBeServer}, s.cfg.dialServer, s.identity, epoch, s.cfg.Log)
 		transport, probe = s.link.Transport(), s.link
 	}
 	store, err := raftstore.Open(raftstore.Config{

@@ -115,6 +115,7 @@ func startThreeWith(t *testing.T, with func(*Config)) []*member {
 func admin(t *testing.T, first *member, all []*member) *client.Client {
 	t.Helper()
 	c := client.Context{Addr: all[0].cfg.GRPCAddr, CA: first.file(t, TrustFile), Token: first.file(t, AdminTokenFile)}
+	c.Dial = first.cfg.dial
 	for _, m := range all[1:] {
 		c.Others = append(c.Others, m.cfg.GRPCAddr)
 	}

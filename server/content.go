@@ -37,6 +37,7 @@ func (s *Server) peers() (out []peers.Peer) {
 func (s *Server) peerClient() *http.Client {
 	return &http.Client{Transport: &http.Transport{
 		TLSClientConfig: s.identity.Client(machine.RoleServer), MaxIdleConnsPerHost: 8, IdleConnTimeout: 30 * time.Second,
+		DialContext: s.cfg.dialServer,
 	}}
 }
 

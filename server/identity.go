@@ -122,7 +122,7 @@ func join(ctx context.Context, cfg Config, dir string) (*machine.Identity, *keyr
 	}
 	var keys *keyring.Keyring
 	j := machine.Joining{
-		Servers: cfg.Join, Token: cfg.Token,
+		Servers: cfg.Join, Token: cfg.Token, Dial: cfg.dial,
 		Request: &pb.JoinRequest{Role: machine.RoleServer, Id: id, Host: machine.ServerHosts(cfg.GRPCAddr, cfg.HTTPAddr),
 			Server: about},
 		Taken: func(reply *pb.JoinReply) (err error) {

@@ -235,7 +235,7 @@ func (s *Server) openGossip() (err error) {
 	}
 	id := s.identity.Name().ID
 	s.gossip, err = gossip.Open(gossip.Config{
-		ID: id, Addr: s.cfg.GossipAddr, Key: key, Admits: s.mayBeServer, Log: s.cfg.Log,
+		ID: id, Addr: s.cfg.GossipAddr, Key: key, Admits: s.mayBeServer, Listen: s.cfg.listenGossip, Log: s.cfg.Log,
 		Meta: func() []byte {
 			doc, err := json.Marshal(gossipMeta{Server: s.cfg.serverRecord(id), Applied: s.store.Applied()})
 			if err != nil {

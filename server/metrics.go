@@ -49,14 +49,20 @@ func newMetrics() *metrics {
 	}
 }
 
+// processRegistry returns a registry with the metrics of this process and of Go's runtime.
+func processRegistry() *prometheus.Registry {
+	reg := prometheus.NewRegistry()
+	reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	return reg
+}
+
 // register registers the server's metrics.
 func (m *metrics) register(reg prometheus.Registerer, store *raftstore.Store) error {
 	gauge := func(name, help string, f func() float64) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, f)
 	}
 	for _, c := range []prometheus.Collector{
-		m.commits, m.passes, m.commands, m.plans, m.lacking, collectors.NewGoCollector(),
-		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), rackCollector{Store: store},
+		m.commits, m.passes, m.commands, m.plans, m.lacking, rackCollector{Store: store},
 		gauge("slipway_raft_applied_index", "Index of the newest applied entry.", func() float64 {
 			return float64(store.View().Index())
 		}),

@@ -54,49 +54,52 @@ func (m *member) again(t *testing.T) *member {
 // TestServersFindEachOtherWithCertificatesOfAnotherTime: all three were off for 40 days, or have run with clocks that
 // were 20 days ahead. Nobody types anything.
 func TestServersFindEachOtherWithCertificatesOfAnotherTime(t *testing.T) {
-	t.Parallel()
-	all := startThree(t)
-	for round, d := range []time.Duration{-40 * day, 20 * day} {
-		for _, m := range all {
-			await.For(t, "authority on every server", time.Minute, func() (string, bool) {
-				_, ok := m.store.View().Authority()
-				return "", ok
-			})
+	inVirtualTime(t, func(t *testing.T, mem *network) {
+		all := startThreeWith(t, mem.attach)
+		for round, d := range []time.Duration{-40 * day, 20 * day} {
+			for _, m := range all {
+				await.For(t, "authority on every server", time.Minute, func() (string, bool) {
+					_, ok := m.store.View().Authority()
+					return "", ok
+				})
+			}
+			for _, m := range all {
+				m.end()
+				misdate(t, m, m.identity, d)
+			}
+			for i, m := range all {
+				all[i] = m.again(t)
+			}
+			awaitLeader(t, all)
+			if _, err := admin(t, all[0], all).CreateApp(t.Context(), api.AppName(fmt.Sprint("app", round))); err != nil {
+				t.Fatalf("with certificates that were off by %s: %v", d, err)
+			}
 		}
-		for _, m := range all {
-			m.end()
-			misdate(t, m, m.identity, d)
-		}
-		for i, m := range all {
-			all[i] = m.again(t)
-		}
-		awaitLeader(t, all)
-		if _, err := admin(t, all[0], all).CreateApp(t.Context(), api.AppName(fmt.Sprint("app", round))); err != nil {
-			t.Fatalf("with certificates that were off by %s: %v", d, err)
-		}
-	}
+	})
 }
 
 // TestAClockThatWasAheadLocksNobodyOut: the clock of the only machine is corrected while its server runs, and its node
 // starts again.
 func TestAClockThatWasAheadLocksNobodyOut(t *testing.T) {
-	t.Parallel()
-	cfg := serverConfig(t, 1)
-	cfg.Bootstrap = true
-	only := start(t, cfg)
-	<-only.Ready()
-	all, dir := []*member{only}, t.TempDir()
-	node := startNode(t, dir, "n1", only.file(t, JoinAgentTokenFile), all)
-	node.stop()
-	misdate(t, only, node.id, 20*day)
-	misdate(t, only, only.identity, 20*day)
-	await.For(t, "answer to a user", time.Minute, func() (string, bool) {
-		_, err := admin(t, only, all).Apps(t.Context())
-		return fmt.Sprint(err), err == nil
-	})
-	node = startNode(t, dir, "n1", "", all)
-	await.For(t, "session of the node", time.Minute, func() (string, bool) {
-		return node.said(), node.attached.Load() > 0 && !node.id.Due(time.Now())
+	inVirtualTime(t, func(t *testing.T, mem *network) {
+		cfg := serverConfig(t, 1)
+		cfg.Bootstrap = true
+		mem.attach(&cfg)
+		only := start(t, cfg)
+		<-only.Ready()
+		all, dir := []*member{only}, t.TempDir()
+		node := startNode(t, dir, "n1", only.file(t, JoinAgentTokenFile), all)
+		node.stop()
+		misdate(t, only, node.id, 20*day)
+		misdate(t, only, only.identity, 20*day)
+		await.For(t, "answer to a user", time.Minute, func() (string, bool) {
+			_, err := admin(t, only, all).Apps(t.Context())
+			return fmt.Sprint(err), err == nil
+		})
+		node = startNode(t, dir, "n1", "", all)
+		await.For(t, "session of the node", time.Minute, func() (string, bool) {
+			return node.said(), node.attached.Load() > 0 && !node.id.Due(time.Now())
+		})
 	})
 }
 
@@ -151,48 +154,50 @@ func TestWhoMayJoinAsANodeOfTheRack(t *testing.T) {
 // TestANodeOfTheLastVersionJoinsAgain: its certificate has expired, and the rack has no secret of it. It follows what it
 // is told.
 func TestANodeOfTheLastVersionJoinsAgain(t *testing.T) {
-	t.Parallel()
-	cfg := serverConfig(t, 1)
-	cfg.Bootstrap = true
-	only := start(t, cfg)
-	<-only.Ready()
-	all, dir, first := []*member{only}, filepath.Join(t.TempDir(), "machine"), only.file(t, JoinAgentTokenFile)
-	status := func(want api.NodeStatus) {
-		t.Helper()
-		await.For(t, "node that is "+string(want), time.Minute, func() (string, bool) {
-			n, ok := only.store.View().Node("n1")
-			return fmt.Sprint(n), ok && n.Status == want
+	inVirtualTime(t, func(t *testing.T, mem *network) {
+		cfg := serverConfig(t, 1)
+		cfg.Bootstrap = true
+		mem.attach(&cfg)
+		only := start(t, cfg)
+		<-only.Ready()
+		all, dir, first := []*member{only}, filepath.Join(t.TempDir(), "machine"), only.file(t, JoinAgentTokenFile)
+		status := func(want api.NodeStatus) {
+			t.Helper()
+			await.For(t, "node that is "+string(want), time.Minute, func() (string, bool) {
+				n, ok := only.store.View().Node("n1")
+				return fmt.Sprint(n), ok && n.Status == want
+			})
+		}
+		node := startNode(t, dir, "n1", first, all)
+		status(api.NodeReady)
+		node.stop()
+		misdate(t, only, node.id, -40*day)
+		node = startNode(t, dir, "n1", "", all)
+		await.For(t, "advice", time.Minute, func() (string, bool) {
+			said := node.said()
+			return said, strings.Contains(said, "expired on") && strings.Contains(said, "empty "+dir)
 		})
-	}
-	node := startNode(t, dir, "n1", first, all)
-	status(api.NodeReady)
-	node.stop()
-	misdate(t, only, node.id, -40*day)
-	node = startNode(t, dir, "n1", "", all)
-	await.For(t, "advice", time.Minute, func() (string, bool) {
-		said := node.said()
-		return said, strings.Contains(said, "expired on") && strings.Contains(said, "empty "+dir)
-	})
-	node.stop()
-	status(api.NodeDown)
-	join := func(token string) error {
-		if err := os.RemoveAll(dir); err != nil {
+		node.stop()
+		status(api.NodeDown)
+		join := func(token string) error {
+			if err := os.RemoveAll(dir); err != nil {
+				t.Fatal(err)
+			}
+			_, _, err := machine.Join(t.Context(), dir, machine.Joining{Servers: []string{cfg.GRPCAddr}, Token: token, Dial: mem.Dial,
+				Request: &pb.JoinRequest{Role: machine.RoleAgent, Id: "n1", Proof: "new"}})
+			return err
+		}
+		if err := join(first); api.CodeOf(err) != api.CodeDenied {
+			t.Fatalf("with the old token: %v", err)
+		}
+		token, err := admin(t, only, all).RotateJoinToken(t.Context(), machine.RoleAgent)
+		if err == nil {
+			err = join(token)
+		}
+		if err != nil {
 			t.Fatal(err)
 		}
-		_, _, err := machine.Join(t.Context(), dir, machine.Joining{Servers: []string{cfg.GRPCAddr}, Token: token,
-			Request: &pb.JoinRequest{Role: machine.RoleAgent, Id: "n1", Proof: "new"}})
-		return err
-	}
-	if err := join(first); api.CodeOf(err) != api.CodeDenied {
-		t.Fatalf("with the old token: %v", err)
-	}
-	token, err := admin(t, only, all).RotateJoinToken(t.Context(), machine.RoleAgent)
-	if err == nil {
-		err = join(token)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	startNode(t, dir, "n1", "", all)
-	status(api.NodeReady)
+		startNode(t, dir, "n1", "", all)
+		status(api.NodeReady)
+	})
 }

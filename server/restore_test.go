@@ -117,33 +117,35 @@ func TestOneSurvivorGoesOn(t *testing.T) {
 
 // TestAServerGetsAnotherAddress: one server after the other starts with other addresses, as with a new --advertise.
 func TestAServerGetsAnotherAddress(t *testing.T) {
-	t.Parallel()
-	usual, machines := serverConfig(t, 0), 0
-	advertise := func(cfg *Config) { // each machine has the same ports
-		machines++
-		at := func(addr string) string {
-			return strings.Replace(addr, "127.0.0.1", fmt.Sprint("127.0.0.", machines), 1)
-		}
-		cfg.GRPCAddr, cfg.HTTPAddr, cfg.RaftAddr, cfg.GossipAddr = at(usual.GRPCAddr), at(usual.HTTPAddr), at(usual.RaftAddr), at(usual.GossipAddr)
-	}
-	all := startThreeWith(t, advertise)
-	for i, m := range all {
-		m.end()
-		advertise(&m.cfg)
-		all[i] = m.again(t)
-		rack := admin(t, all[0], all)
-		await.For(t, "three voters, one with its new address", time.Minute, func() (string, bool) {
-			servers, err := rack.Servers(t.Context())
-			voters, moved := 0, false
-			for _, s := range servers {
-				if moved = moved || s.Addr == m.cfg.GRPCAddr; s.Voter && s.Status == "alive" {
-					voters++
-				}
+	inVirtualTime(t, func(t *testing.T, mem *network) {
+		usual, machines := serverConfig(t, 0), 0
+		advertise := func(cfg *Config) { // each machine has the same ports
+			machines++
+			mem.attach(cfg)
+			at := func(addr string) string {
+				return strings.Replace(addr, "127.0.0.1", fmt.Sprint("127.0.0.", machines), 1)
 			}
-			return fmt.Sprint(servers, err), voters == 3 && moved
-		})
-		if _, err := rack.CreateApp(t.Context(), api.AppName(fmt.Sprint("app", i))); err != nil {
-			t.Fatal(err)
+			cfg.GRPCAddr, cfg.HTTPAddr, cfg.RaftAddr, cfg.GossipAddr = at(usual.GRPCAddr), at(usual.HTTPAddr), at(usual.RaftAddr), at(usual.GossipAddr)
 		}
-	}
+		all := startThreeWith(t, advertise)
+		for i, m := range all {
+			m.end()
+			advertise(&m.cfg)
+			all[i] = m.again(t)
+			rack := admin(t, all[0], all)
+			await.For(t, "three voters, one with its new address", time.Minute, func() (string, bool) {
+				servers, err := rack.Servers(t.Context())
+				voters, moved := 0, false
+				for _, s := range servers {
+					if moved = moved || s.Addr == m.cfg.GRPCAddr; s.Voter && s.Status == "alive" {
+						voters++
+					}
+				}
+				return fmt.Sprint(servers, err), voters == 3 && moved
+			})
+			if _, err := rack.CreateApp(t.Context(), api.AppName(fmt.Sprint("app", i))); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
 }

@@ -76,7 +76,8 @@ func (d *dialer) close() {
 
 func dialAs(t *testing.T, m *member, cert *tls.Certificate) *dialer {
 	t.Helper()
-	conn, err := grpc.NewClient("passthrough:///"+m.cfg.GRPCAddr, grpc.WithTransportCredentials(credentials.NewTLS(clientTLS(cert))), grpc.WithNoProxy())
+	conn, err := grpc.NewClient("passthrough:///"+m.cfg.GRPCAddr, append(m.cfg.dialOptions(),
+		grpc.WithTransportCredentials(credentials.NewTLS(clientTLS(cert))), grpc.WithNoProxy())...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -53,13 +53,14 @@ func startNode(t *testing.T, dir, name, token string, all []*member) *plainNode 
 	id, err := machine.Open(dir)
 	if api.CodeOf(err) == api.CodeNotFound {
 		id, _, err = machine.Join(t.Context(), dir, machine.Joining{
-			Servers: addrs, Token: token, Request: &pb.JoinRequest{Role: machine.RoleAgent, Id: name},
+			Servers: addrs, Token: token, Request: &pb.JoinRequest{Role: machine.RoleAgent, Id: name}, Dial: all[0].cfg.dial,
 		})
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	conn, err := client.NewConn(addrs, grpc.WithTransportCredentials(credentials.NewTLS(id.Client(machine.RoleServer))), grpc.WithNoProxy())
+	conn, err := client.NewConn(addrs, append(all[0].cfg.dialOptions(),
+		grpc.WithTransportCredentials(credentials.NewTLS(id.Client(machine.RoleServer))), grpc.WithNoProxy())...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -201,8 +202,13 @@ func TestRotation(t *testing.T) {
 
 // TestRotationOutlivesLeaders: a new leader continues a replacement where the last one stopped. The rack waits for
 // nodes that are down. A node that an administrator left behind is refused when it comes back, and learns why.
-func TestRotationOutlivesLeaders(t *testing.T) {
-	all := startThreeWithLife(t, 0)
+func TestRotationOutlivesLeaders(t *testing.T) { inVirtualTime(t, rotateWhileLeadersChange) }
+
+func rotateWhileLeadersChange(t *testing.T, mem *network) {
+	all := startThreeWith(t, func(cfg *Config) {
+		cfg.settle = settle
+		mem.attach(cfg)
+	})
 	token, trust := all[0].file(t, JoinAgentTokenFile), all[0].file(t, TrustFile)
 	away, lost := filepath.Join(t.TempDir(), "machine"), filepath.Join(t.TempDir(), "machine")
 	startNode(t, filepath.Join(t.TempDir(), "machine"), "here", token, all)
@@ -259,7 +265,7 @@ func TestRotationOutlivesLeaders(t *testing.T) {
 		return *why, strings.Contains(*why, "has replaced the CA that signed the certificate of agent lost")
 	})
 	// A client that knows only the old CA learns the new one.
-	client, err := client.Dial(t.Context(), client.Context{Addr: all[0].cfg.GRPCAddr, CA: trust, Token: all[0].file(t, AdminTokenFile)})
+	client, err := client.Dial(t.Context(), client.Context{Addr: all[0].cfg.GRPCAddr, CA: trust, Token: all[0].file(t, AdminTokenFile), Dial: mem.Dial})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/memberlist"
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
@@ -108,8 +109,11 @@ type Config struct {
 	Log        *slog.Logger
 	// Releases are the limits that hold while this server leads.
 	Releases steps.ReleaseLimits
-	// Listen opens the listeners for clients, agents and the registry; nil listens on TCP.
+	// Listen opens the listeners for clients, agents, the registry and Raft; nil listens on TCP.
 	Listen func(addr string) (net.Listener, error)
+	// dial and listenGossip connect the servers of a test in virtual time; nil uses TCP and UDP.
+	dial         func(ctx context.Context, addr string) (net.Conn, error)
+	listenGossip func(addr string) (memberlist.Transport, error)
 	// Transport carries Raft; nil listens on RaftAddr.
 	Transport raft.Transport
 	// settle is how long a CA stays trusted after it stopped signing; 0 means the default of package rotation.
@@ -121,7 +125,7 @@ type Config struct {
 	// an agent in the same process does it.
 	Lines     PeerAnswer
 	SetDrains func(*pb.Drains)
-	// Metrics is where the server registers its metrics; nil creates a registry.
+	// Metrics is where the server registers its metrics; nil creates a registry that also has those of the process.
 	Metrics *prometheus.Registry
 }
 
@@ -183,7 +187,7 @@ func New(ctx context.Context, cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
 	if cfg.Metrics == nil {
-		cfg.Metrics = prometheus.NewRegistry()
+		cfg.Metrics = processRegistry()
 	}
 	s := &Server{cfg: cfg, ready: make(chan struct{}), seen: map[string]serverHealth{}, machineSecret: auth.NewSecret()}
 	if err := s.open(ctx); err != nil {
@@ -207,7 +211,7 @@ func (s *Server) open(ctx context.Context) (err error) {
 		return err
 	}
 	s.authority = &authority{view: s.store.View, keyring: s.keyring, life: s.cfg.certificateLife()}
-	if s.forward, err = forward.New(s.store.IsLeader, s.leaderAddr, s.identity); err != nil {
+	if s.forward, err = forward.New(s.store.IsLeader, s.leaderAddr, s.identity, s.cfg.dialOptions()...); err != nil {
 		return err
 	}
 	if err := s.openServices(); err != nil {
@@ -343,14 +347,10 @@ func (s *Server) serveGRPC() {
 }
 
 func (s *Server) listen() (err error) {
-	listen := s.cfg.Listen
-	if listen == nil {
-		listen = func(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
-	}
-	if s.grpcListener, err = listen(s.cfg.GRPCAddr); err != nil {
+	if s.grpcListener, err = s.cfg.listen(s.cfg.GRPCAddr); err != nil {
 		return fmt.Errorf("listen for clients and agents: %w", err)
 	}
-	if s.httpListener, err = listen(s.cfg.HTTPAddr); err != nil {
+	if s.httpListener, err = s.cfg.listen(s.cfg.HTTPAddr); err != nil {
 		return fmt.Errorf("listen for the registry: %w", err)
 	}
 	if s.cfg.ClientHost != "" {

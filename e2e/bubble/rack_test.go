@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc/test/bufconn"
 
 	"slipway/api"
@@ -85,6 +86,7 @@ func (r *rack) startServer() {
 	s, err := server.New(r.ctx, server.Config{
 		Dir: filepath.Join(r.dir, "server"), Bootstrap: true, Rack: "test", Domain: "rack.test", HTTPPort: 80, HTTPSPort: 443,
 		GRPCAddr: grpcAddr, HTTPAddr: httpAddr, RaftAddr: "raft.test:1", Version: "test", Log: r.log("server"), Listen: r.listen, Transport: transport,
+		Metrics:     prometheus.NewRegistry(), // the default one reads /proc thousands of times in a virtual day
 		DialChannel: func(ctx context.Context, _, addr string) (net.Conn, error) { return r.dial(ctx, addr) },
 		DialGit:     func(ctx context.Context, _, addr string) (net.Conn, error) { return r.dial(ctx, addr) },
 		FetchCommit: r.fetchCommit, FetchCatalogue: r.fetchCatalogue, ReadUpload: upload.Read, StorePrograms: filepath.Join(r.dir, "stores"),

@@ -46,7 +46,7 @@ func transportOf(dir string) (raft.Transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	return raftlink.New(l, self, epoch, slog.New(slog.DiscardHandler)).Transport(), nil
+	return raftlink.New(l, new(net.Dialer).DialContext, self, epoch, slog.New(slog.DiscardHandler)).Transport(), nil
 }
 
 // storeReplica has the state of a rack.

@@ -39,6 +39,8 @@ type Config struct {
 	// Admits says whether a connection from an address gets an answer; nil admits all. Packets get one only if they
 	// were encrypted with the key.
 	Admits func(net.Addr) bool
+	// Listen replaces TCP and UDP in tests; may be nil.
+	Listen func(addr string) (memberlist.Transport, error)
 	Log    *slog.Logger
 }
 
@@ -84,7 +86,12 @@ func Open(cfg Config) (*Gossip, error) {
 	conf.Logger = log.New(io.Discard, "", 0)
 	conf.EnableCompression = false         // a message has a few hundred bytes, and its compressor would need 16 KB
 	conf.DeadNodeReclaimTime = time.Second // a server may return with another address
-	if conf.Transport, err = listen(conf, cfg.Admits); err != nil {
+	if cfg.Listen != nil {
+		conf.Transport, err = cfg.Listen(cfg.Addr)
+	} else {
+		conf.Transport, err = listen(conf, cfg.Admits)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("gossip on %s: %w", cfg.Addr, err)
 	}
 	if g.list, err = memberlist.Create(conf); err != nil {

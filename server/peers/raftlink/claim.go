@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"syscall"
 
 	"slipway/api"
@@ -27,7 +26,7 @@ func (k *Link) SetClaimHandler(agrees func(failover.Claim) bool) {
 
 // CheckAddr tries to connect to an address, and reports the result.
 func (k *Link) CheckAddr(ctx context.Context, addr string) failover.AddrStatus {
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	conn, err := k.connect(ctx, "tcp", addr)
 	switch {
 	case err == nil:
 		conn.Close()

@@ -33,7 +33,7 @@ func start(t *testing.T, ca *auth.CA, name machine.Name, epoch string) *Link {
 	if err != nil {
 		t.Fatal(err)
 	}
-	k := New(l, identity, epoch, slog.New(slog.DiscardHandler))
+	k := New(l, new(net.Dialer).DialContext, identity, epoch, slog.New(slog.DiscardHandler))
 	t.Cleanup(func() { k.Close() })
 	return k
 }

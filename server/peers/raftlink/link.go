@@ -38,6 +38,7 @@ const (
 // epoch. It implements raft.StreamLayer.
 type Link struct {
 	listener net.Listener
+	connect  Dial
 	identity *machine.Identity
 	epoch    string
 	log      *slog.Logger
@@ -55,9 +56,12 @@ type Link struct {
 
 var _ raft.StreamLayer = (*Link)(nil)
 
+// Dial opens a connection to another server, as net.Dialer.DialContext does.
+type Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+
 // New serves Raft on a listener. epoch is the one in the data directory.
-func New(l net.Listener, identity *machine.Identity, epoch string, log *slog.Logger) *Link {
-	k := &Link{listener: l, identity: identity, epoch: epoch, log: log, accepted: make(chan net.Conn),
+func New(l net.Listener, dial Dial, identity *machine.Identity, epoch string, log *slog.Logger) *Link {
+	k := &Link{listener: l, connect: dial, identity: identity, epoch: epoch, log: log, accepted: make(chan net.Conn),
 		closed: make(chan struct{}), live: map[*bufferedConn]bool{}, known: map[netip.Addr]bool{}}
 	go k.serve()
 	return k
@@ -226,8 +230,7 @@ func (k *Link) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, e
 
 // dial connects to a server and sends a greeting. The connection has the deadline of ctx.
 func (k *Link) dial(ctx context.Context, addr, greeting string) (*bufferedConn, error) {
-	dialer := tls.Dialer{Config: k.identity.Client(machine.RoleServer)}
-	conn, err := dialer.DialContext(ctx, "tcp", addr)
+	conn, err := k.dialTLS(ctx, addr)
 	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
 		err = fmt.Errorf("%w; it answers only the servers of its rack: if this one was removed, or the rack was recovered "+
 			"without this server, empty its data directory and join it again", err)
@@ -241,6 +244,19 @@ func (k *Link) dial(ctx context.Context, addr, greeting string) (*bufferedConn, 
 		return nil, fmt.Errorf("reach the server at %s: %w", addr, err)
 	}
 	return g, nil
+}
+
+func (k *Link) dialTLS(ctx context.Context, addr string) (net.Conn, error) {
+	plain, err := k.connect(ctx, "tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	conn := tls.Client(plain, k.identity.Client(machine.RoleServer))
+	if err := conn.HandshakeContext(ctx); err != nil {
+		plain.Close()
+		return nil, err
+	}
+	return conn, nil
 }
 
 func (k *Link) greet(ctx context.Context, g *bufferedConn, greeting string) error {
