@@ -81,6 +81,7 @@ type Network struct {
 	listed, generation string
 	tunnel             tunnel
 
+	exempted   string    // the generation of the rules that repairExemption last saw; belongs to Run
 	pathWatch  pathWatch // belongs to Run
 	pathReport atomic.Pointer[api.Paths]
 }
@@ -243,7 +244,7 @@ func (n *Network) Close(ctx context.Context) error {
 	if link, missing := netlink.LinkByName(n.bridge); missing == nil {
 		err = errors.Join(err, netlink.LinkDel(link))
 	}
-	err = errors.Join(err, n.dropOverlay(), n.dropRules(ctx), removeFile(n.encryptionFile()))
+	err = errors.Join(err, n.dropOverlay(), n.dropRules(ctx), n.dropExemption(ctx), removeFile(n.encryptionFile()))
 	for _, dir := range []string{n.namespaces(), n.portsDir(), n.lastFile(), n.peersFile(), n.dnsPortFile(), n.cfg.Dir} {
 		if again := os.Remove(dir); again != nil && !errors.Is(again, fs.ErrNotExist) && !errors.Is(again, unix.ENOTEMPTY) {
 			err = errors.Join(err, again)

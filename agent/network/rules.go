@@ -199,12 +199,17 @@ func (n *Network) dropRules(ctx context.Context) error {
 
 // nft runs the nft program. A script on its standard input is one transaction.
 func nft(ctx context.Context, script string, args ...string) (string, error) {
-	cmd := exec.CommandContext(ctx, "nft", args...)
+	return runFirewall(ctx, "nft", script, args...)
+}
+
+// runFirewall runs nft or iptables, and returns its output.
+func runFirewall(ctx context.Context, program, script string, args ...string) (string, error) {
+	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Stdin = strings.NewReader(script)
 	var out, wrong bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &wrong
 	if err := cmd.Run(); err != nil {
-		return "", fmt.Errorf("nft %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(wrong.String()))
+		return "", fmt.Errorf("%s %s: %w: %s", program, strings.Join(args, " "), err, strings.TrimSpace(wrong.String()))
 	}
 	return out.String(), nil
 }

@@ -337,12 +337,16 @@ func (r *isolated) otherFirewalls() {
 				})
 			}
 			fixes := r.firewallFixes(root)
-			if len(fixes) == 0 {
+			switch {
+			case f.name == "Docker": // the agent adds the rules itself
+				root("until iptables -S FORWARD | grep -q SLIPWAY; do sleep 1; done")
+			case len(fixes) == 0:
 				t.Fatalf("check finds nothing in:\n%s", root("nft list ruleset"))
+			default:
+				root(fixes[0] + "\n" + f.reload)
 			}
-			root(fixes[0] + "\n" + f.reload)
 			if left := r.firewallFixes(root); len(left) > 0 {
-				t.Errorf("after %s, check advises %v", fixes[0], left)
+				t.Errorf("after %v, check advises %v", fixes, left)
 			}
 			r.gets("orders", r.ledger, hello)
 			r.reaches("orders", "ledger", hello)

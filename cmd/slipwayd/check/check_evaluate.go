@@ -109,11 +109,14 @@ func (f *facts) install(program string) string {
 	if !ok {
 		name = program
 	}
+	fedora := strings.HasPrefix(f.installer, "dnf") || strings.HasPrefix(f.installer, "yum")
 	switch {
 	case f.installer == "":
 		return "install " + name + " with the system's package manager"
-	case name == "iproute2" && (strings.HasPrefix(f.installer, "dnf") || strings.HasPrefix(f.installer, "yum")):
+	case fedora && program == "ip":
 		name = "iproute"
+	case fedora && program == "tini-static":
+		name = program
 	}
 	return f.installer + " " + name
 }

@@ -93,6 +93,7 @@ type chainFact struct {
 	family, table, name, hook, policy string
 	legacy                            bool // iptables-legacy, not nftables
 	ufw                               bool // it belongs to ufw
+	docker                            bool // its policy is Docker's, from which a node exempts itself
 	refuses                           bool // it has a rule that drops or rejects all that reaches it
 	fromBridge, toBridge              bool // it has rules that accept the traffic of processes
 }

@@ -103,14 +103,14 @@ func networkFaults() []fault {
 		{"small packets to a peer", roleAgent, func(f *facts) { f.peers[0].link = linkFacts{"wg0", 600} }, "mtu", "10.0.0.12:7420", statusFailed, "600 on wg0", "dev wg0"},
 		{"Tailscale", roleAgent, func(f *facts) { f.peers[0].link = linkFacts{"tailscale0", 1280} }, "mtu", "10.0.0.12:7420", statusWarning, "processes get 1230", ""},
 		{"not forwarding", roleAgent, func(f *facts) { f.forwarding = false }, "forwarding", "", statusWarning, "off", "net.ipv4.ip_forward=1"},
-		{"docker", roleAgent, forwardDrops(chainFact{family: "ip", table: "filter", name: "FORWARD"}), "firewall", "ip filter FORWARD", statusFailed, "drops the traffic", "iptables -P FORWARD ACCEPT"},
-		{"legacy", roleDev, forwardDrops(chainFact{family: "ip", table: "filter", name: "FORWARD", legacy: true}), "firewall", "ip filter FORWARD", statusFailed, "drops", "iptables-legacy -P FORWARD ACCEPT"},
+		{"iptables", roleAgent, forwardDrops(chainFact{family: "ip", table: "filter", name: "FORWARD"}), "firewall", "ip filter FORWARD", statusFailed, "drops the traffic", `insert rule ip filter FORWARD oifname "slw*" accept`},
+		{"legacy", roleDev, forwardDrops(chainFact{family: "ip", table: "filter", name: "FORWARD", legacy: true}), "firewall", "ip filter FORWARD", statusFailed, "drops", "iptables-legacy -I FORWARD -i slw+ -j ACCEPT"},
 		{"ufw", roleAgent, forwardDrops(chainFact{family: "ip", table: "filter", name: "FORWARD", ufw: true}), "firewall", "ip filter FORWARD", statusFailed, "drops", "ufw route allow in on slw+"},
 		{"ufw and DNS", roleAgent, func(f *facts) {
 			f.chains = append(f.chains, chainFact{family: "ip", table: "filter", name: "INPUT", hook: "input", policy: "drop", ufw: true})
 		}, "firewall", "ip filter INPUT", statusFailed, "DNS", "ufw allow in on slw+"},
 		{"no br_netfilter", roleAgent, func(f *facts) { f.noBridgeFilter = true }, "kernel", "br_netfilter", statusWarning, "close apps", "modprobe br_netfilter"},
-		{"own rules", roleAgent, forwardDrops(chainFact{family: "inet", table: "site", name: "fw"}), "firewall", "inet site fw", statusFailed, "drops", "nft 'chain inet site fw { policy accept; }'"},
+		{"own rules", roleAgent, forwardDrops(chainFact{family: "inet", table: "site", name: "fw"}), "firewall", "inet site fw", statusFailed, "drops", `insert rule inet site fw iifname "slw*" accept`},
 		{"input", roleServer, func(f *facts) {
 			f.chains = append(f.chains, chainFact{family: "inet", table: "filter", name: "input", hook: "input", policy: "drop"})
 		}, "firewall", "inet filter input", statusWarning, "docs/rack/install.md", ""},

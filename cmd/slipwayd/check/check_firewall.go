@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"slipway/agent/network"
 )
 
 // The rules with which other firewalls leave the traffic of processes to the rules of the agent. slw+ are its bridges.
@@ -30,6 +32,8 @@ func (out *findings) firewall(o *checkOptions, f *facts) {
 		object := strings.Join([]string{c.family, c.table, c.name}, " ")
 		switch node := o.role.hasNode(); {
 		case !c.drops():
+		case c.docker && node && !c.refuses:
+			out.ok("firewall", object, "Docker drops forwarded packets by default; the agent exempts the traffic of processes")
 		case c.hook == "forward" && node && !(c.fromBridge && c.toBridge):
 			out.fail("firewall", object, c.fix(o), "it drops the traffic of processes%s", c.cause())
 		case c.hook == "input" && node && !c.fromBridge && (c.ufw || c.firewalld()):
@@ -61,13 +65,10 @@ func (c *chainFact) cause() string {
 	if c.refuses {
 		return "; its last rule refuses all"
 	}
-	if c.iptables() {
-		return "; Docker sets this when it turns on forwarding"
-	}
 	return ""
 }
 
-// fix returns the command that makes a chain accept the traffic of processes.
+// fix returns the command that makes a chain accept the traffic of processes, and no other.
 func (c *chainFact) fix(o *checkOptions) string {
 	iptables := "iptables"
 	if c.legacy {
@@ -78,20 +79,16 @@ func (c *chainFact) fix(o *checkOptions) string {
 		return allowUFW
 	case c.firewalld():
 		return fmt.Sprintf(allowFirewalld, o.network)
-	case c.refuses && c.hook == "forward" && c.legacy:
+	case c.hook == "forward" && c.legacy:
 		return fmt.Sprintf("%[1]s -I FORWARD -i slw+ -j ACCEPT && %[1]s -I FORWARD -o slw+ -j ACCEPT", iptables)
-	case c.refuses && !c.legacy:
+	case (c.refuses || c.hook == "forward") && !c.legacy:
 		insert := fmt.Sprintf("insert rule %s %s %s", c.family, c.table, c.name)
 		if c.hook == "forward" {
 			return fmt.Sprintf(`nft '%[1]s iifname "slw*" accept; %[1]s oifname "slw*" accept'`, insert)
 		}
 		return fmt.Sprintf(`nft '%s iifname "slw*" accept'`, insert)
-	case c.iptables() && c.hook == "forward": // Docker leaves the policy alone if forwarding is on when it starts
-		return iptables + " -P FORWARD ACCEPT && " + persistForwarding
 	case c.iptables():
 		return iptables + " -I INPUT -i slw+ -j ACCEPT"
-	case c.hook == "forward":
-		return fmt.Sprintf("nft 'chain %s %s %s { policy accept; }'", c.family, c.table, c.name)
 	}
 	return fmt.Sprintf(`nft 'insert rule %s %s %s iifname "slw*" accept'`, c.family, c.table, c.name)
 }
@@ -109,6 +106,7 @@ var (
 // readRules notes whether the chain, or one that it leads to, accepts traffic from and to the bridges of racks. table
 // is what "nft list table" or "iptables -S" prints.
 func (c *chainFact) readRules(table string) {
+	c.docker = c.family == "ip" && c.table == "filter" && c.name == "FORWARD" && network.ExemptsItself(table)
 	rules, chain := map[string][]string{}, ""
 	for line := range strings.Lines(table) {
 		if m := chainBegins.FindStringSubmatch(line); m != nil {

@@ -48,3 +48,21 @@ func TestALastRuleThatRefusesAll(t *testing.T) {
 		}
 	}
 }
+
+func TestDockersPolicyIsNoFailure(t *testing.T) {
+	const docker = "-P FORWARD DROP\n-N DOCKER-USER\n-A FORWARD -j DOCKER-USER\n"
+	for rules, want := range map[string]outcome{
+		docker:                            statusOK,
+		docker + "-A FORWARD -j REJECT\n": statusFailed,
+		docker + "-N ufw-user-forward\n":  statusFailed,
+		"-P FORWARD DROP\n":               statusFailed,
+	} {
+		chains := legacyChains(rules)
+		chains[0].readRules(rules)
+		var out findings
+		out.firewall(&checkOptions{role: roleDev}, &facts{chains: chains})
+		if len(out) != 1 || out[0].Status != want {
+			t.Errorf("%+v, for:\n%s", out, rules)
+		}
+	}
+}
