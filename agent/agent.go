@@ -135,7 +135,7 @@ type Agent struct {
 	crowded      chan struct{}                    // capacity 1: the disk is nearly full
 	prune        chan struct{}                    // capacity 1: the disk has got fuller, so that unused images go sooner
 	sets         chan api.AssignmentSet
-	dnsBlocked   chan bool            // newest result of the test; capacity 1
+	faults       chan fault           // faults of the machine that begin or end
 	built        chan newImage        // some new images that processes may need soon
 	announced    chan *pb.Upcoming    // those of them that the leader does not know yet
 	unused       map[string]time.Time // when each image was first seen unused; only reconcile uses it
@@ -203,7 +203,7 @@ func New(cfg Config) (*Agent, error) {
 		announced:   make(chan *pb.Upcoming, 8),
 		supervisors: map[api.ProcessID]*supervisor{}, assigned: map[api.ProcessID]api.Assignment{},
 		states: map[api.ProcessID]api.ProcessStatus{}, metrics: newMetrics(),
-		crowded: make(chan struct{}, 1), prune: make(chan struct{}, 1), dnsBlocked: make(chan bool, 1),
+		crowded: make(chan struct{}, 1), prune: make(chan struct{}, 1), faults: make(chan fault),
 		detach: make(chan struct{}, 1), detached: make(chan struct{}), pathsChanged: make(chan struct{}, 1),
 	}
 	a.strays = &strayKeeper{store: strays.Store(filepath.Join(cfg.Dir, "strays")), dirs: cfg.Disks.LayerDirs, log: cfg.Log}

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"maps"
 	"net/netip"
 
 	"slipway/agent/firewall"
@@ -43,16 +42,6 @@ func (a *Agent) serveCalls(ctx context.Context, stream FrameStream) error {
 		return err
 	}
 	return answer(stream, pb.Marshal(report))
-}
-
-// noteDNS sets the attribute that says whether processes reach DNS.
-func (a *Agent) noteDNS(blocked bool) {
-	attributes := maps.Clone(a.cfg.Node.Attributes)
-	delete(attributes, api.AttributeDNSBlocked)
-	if blocked {
-		attributes[api.AttributeDNSBlocked] = "true"
-	}
-	a.cfg.Node.Attributes = attributes
 }
 
 // announce reports the address of a process that has no container yet, so that other nodes know it in time.
@@ -115,15 +104,4 @@ func (n *Node) guard(ctx context.Context, a *api.Assignment) error {
 		n.agent.announce(a.Process, port.Addr.String())
 	}
 	return err
-}
-
-// watchDNS tells the servers when another firewall of the machine keeps processes from DNS.
-func (n *Node) watchDNS(ctx context.Context) {
-	n.firewall.WatchDNS(ctx, netip.AddrPortFrom(n.network.Gateway(), 53), n.domain, func(blocked bool) {
-		if blocked {
-			n.agent.log.Error("processes resolve no names: a firewall of this machine drops their queries",
-				"bridge", n.network.Bridge(), "see", "slipwayd check")
-		}
-		keepNewest(n.agent.dnsBlocked, blocked)
-	})
 }

@@ -56,6 +56,8 @@ type Options struct {
 	WireGuard network.WireGuard
 	// RouterCalls takes what the router has counted of requests between apps; may be nil.
 	RouterCalls func(context.Context) ([]isolation.Count, error)
+	// RouterFailure says why the router has exited; may be nil.
+	RouterFailure func() string
 	// NamesFile is the file of a dns.Secondary, which answers DNS queries while no agent runs; "" for none.
 	NamesFile  string
 	Privileged bool
@@ -129,11 +131,13 @@ type Node struct {
 	record      func(context.Context)
 	builder     *build.Builder
 	users       *containers.Users
+
+	routerFailure func() string
 }
 
 // OpenNode prepares a node: it sets up the network and opens the logs.
 func OpenNode(ctx context.Context, o Options) (*Node, error) {
-	n := &Node{}
+	n := &Node{routerFailure: o.RouterFailure}
 	if o.UserNamespaces {
 		n.users = &containers.Users{Dir: filepath.Join(o.Run, "users")}
 	}
@@ -260,7 +264,9 @@ func (n *Node) Run(outer context.Context) error {
 	group.Go(func() error { return n.network.Run(ctx) })
 	group.Go(func() error { n.reportNetwork(ctx); return nil })
 	group.Go(func() error { n.firewall.Run(ctx); return nil })
-	group.Go(func() error { n.watchDNS(ctx); return nil })
+	for attribute, test := range n.faultTests() {
+		group.Go(func() error { n.agent.watchFault(ctx, attribute, test); return nil })
+	}
 	group.Go(func() error { return n.builder.Run(ctx) })
 	if err := group.Wait(); err != nil && outer.Err() == nil {
 		return fmt.Errorf("node: %w", err)

@@ -144,8 +144,8 @@ func (w *worker) send(ctx context.Context, stream pb.Agents_AttachClient, every 
 			}
 		case w.agent.cfg.Node.Ending = <-w.agent.cfg.Ending:
 			return nil // the next session registers it
-		case blocked := <-w.agent.dnsBlocked:
-			w.agent.noteDNS(blocked)
+		case f := <-w.agent.faults:
+			w.agent.noteFault(f)
 			return nil // as above
 		case loads := <-w.agent.meter.loads:
 			beat := w.agent.heartbeat()

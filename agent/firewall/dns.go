@@ -1,7 +1,6 @@
 package firewall
 
 import (
-	"context"
 	"net"
 	"net/netip"
 	"time"
@@ -10,56 +9,30 @@ import (
 	"github.com/miekg/dns"
 )
 
-const (
-	// testSoon is the pause between tests of DNS until one has passed, and testEvery that afterwards.
-	testSoon, testEvery = 3 * time.Second, time.Minute
-	// answerMax is how long a test waits for an answer.
-	answerMax = 2 * time.Second
-	// blockedAfter is how many tests in a row must fail. One may fail because its process has just ended.
-	blockedAfter = 3
-)
+// answerMax is how long a test waits for an answer.
+const answerMax = 2 * time.Second
 
-// WatchDNS asks the DNS server of the node from the network of a process, until ctx ends. It calls tell when another
-// firewall of the machine begins to block that, and when it stops. domain is that of the rack.
-func (f *Firewall) WatchDNS(ctx context.Context, server netip.AddrPort, domain string, tell func(blocked bool)) {
-	for failed, wait := 0, testSoon; ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(wait):
-		}
-		wait = testSoon
-		switch tested, blocked := f.TestDNS(server, domain); {
-		case blocked:
-			if failed++; failed == blockedAfter {
-				tell(true)
-			}
-		case tested:
-			if failed >= blockedAfter {
-				tell(false)
-			}
-			failed, wait = 0, testEvery
-		}
+// anyProcess returns a process to test from, and probably another one next time.
+func (f *Firewall) anyProcess() (Process, bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, p := range f.locals {
+		return p, true
 	}
+	return Process{}, false
 }
 
 // TestDNS reports whether the server answers the node, but not one of its processes. Without a process or a server, it
 // cannot tell.
 func (f *Firewall) TestDNS(server netip.AddrPort, domain string) (tested, blocked bool) {
-	path := ""
-	f.mu.Lock()
-	for _, p := range f.locals { // any, and another one next time
-		path = p.NetNS
-		break
-	}
-	f.mu.Unlock()
-	if path == "" {
+	p, ok := f.anyProcess()
+	if !ok {
 		return false, false
 	}
 	var inside net.Conn
 	to := net.UDPAddrFromAddrPort(server)
 	dial := func(ns.NetNS) (err error) { inside, err = net.DialUDP("udp4", nil, to); return err }
-	if ns.WithNetNSPath(path, dial) != nil {
+	if ns.WithNetNSPath(p.NetNS, dial) != nil {
 		return false, false // it has ended
 	}
 	if answers(inside, domain) {

@@ -7,6 +7,7 @@ import (
 	"slipway/api"
 	"slipway/api/managed"
 	"slipway/api/pools"
+	"slipway/internal/nodefault"
 	"slipway/raftstore/state"
 	"slipway/server/troubles"
 )
@@ -51,6 +52,19 @@ func TestAFirewallBlocksDNS(t *testing.T) {
 	r.says(r.want("node/n2 blocked")[0], "node two", "slipwayd check")
 	n.Attributes = nil
 	r.apply(state.RegisterNode{Node: n})
+	r.want()
+}
+
+func TestADeadRouterAndABlockingFirewall(t *testing.T) {
+	r := running(t)
+	report := func(attributes map[string]string) {
+		r.apply(state.RegisterNode{Node: api.Node{ID: "n2", Name: "two", Capacity: api.Amount{CPU: 1000, Memory: api.GiB}, Attributes: attributes}})
+	}
+	report(map[string]string{nodefault.RouterDown: "port 8080 is in use", nodefault.ForwardingBlocked: "true"})
+	r.says(r.want("node/n2 unrouted")[0], "router of node two", "port 8080 is in use")
+	report(map[string]string{nodefault.ForwardingBlocked: "true"})
+	r.says(r.want("node/n2 blocked")[0], "firewall on node two", "slipwayd check")
+	report(nil)
 	r.want()
 }
 

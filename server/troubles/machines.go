@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/nodefault"
 )
 
 // silenceMax is how long a new leader waits for the other servers, of which it has not heard yet.
@@ -52,7 +53,9 @@ func (s *search) lostMachine(name string) string {
 func (s *search) nodes() {
 	for n := range s.v.Nodes() {
 		if !isAway(n) && n.Problem == "" {
-			s.blockedDNS(n)
+			if t, ok := nodeFault(n); ok {
+				s.add(t)
+			}
 			continue
 		}
 		t := api.Trouble{
@@ -70,18 +73,36 @@ func (s *search) nodes() {
 	}
 }
 
-// blockedDNS finds a node whose processes cannot resolve names.
-func (s *search) blockedDNS(n *api.Node) {
-	if n.Attributes[api.AttributeDNSBlocked] == "" {
-		return
+// nodeFault returns the trouble for the worst fault that a running agent reports.
+func nodeFault(n *api.Node) (t api.Trouble, ok bool) {
+	switch {
+	case n.Attributes[nodefault.RouterDown] != "":
+		t = api.Trouble{
+			State: "unrouted", Summary: "the router of node " + nodeName(n) + " is down",
+			Evidence: []string{n.Attributes[nodefault.RouterDown]},
+			Advice: "Requests to this node fail. If another program has taken the router's port, stop that program. " +
+				"The agent restarts the router whenever it exits.",
+		}
+	case n.Attributes[api.AttributeDNSBlocked] != "":
+		t = api.Trouble{
+			State: "blocked", Summary: "the processes of node " + nodeName(n) + " resolve no names",
+			Evidence: []string{"its DNS server answers the node, but not its processes"},
+			Advice:   "A firewall on its machine drops the queries. There, slipwayd check --role agent prints the rule to add.",
+		}
+	case n.Attributes[nodefault.ForwardingBlocked] != "":
+		t = api.Trouble{
+			State: "blocked", Summary: "a firewall on node " + nodeName(n) + " drops the traffic between processes",
+			Evidence: []string{"test packets are not forwarded, so apps cannot reach their databases"},
+			Advice: "On that machine, slipwayd check --role agent prints the rule to add. " +
+				"If it finds nothing, look at the forward chains in: nft list ruleset",
+		}
+	default:
+		return t, false
 	}
-	s.add(api.Trouble{
-		Kind: api.TroubleNode, Object: string(n.ID), State: "blocked", Urgent: true,
-		Summary:  "the processes of node " + nodeName(n) + " resolve no names",
-		Evidence: []string{"its DNS server answers the node, but not its processes"},
-		Next:     []string{command("", "nodes", "info", string(n.ID))},
-		Advice:   "A firewall on its machine drops the queries. There, slipwayd check --role agent prints the rule to add.",
-	})
+	t.Kind, t.Object = api.TroubleNode, string(n.ID)
+	t.Urgent = true
+	t.Next = []string{command("", "nodes", "info", string(n.ID))}
+	return t, true
 }
 
 func isAway(n *api.Node) bool { return n.Status == api.NodeDown }

@@ -36,7 +36,10 @@ func (s *search) paths() {
 			}
 		}
 	}
-	if worst == nil || worst.Problem != "" || worst.Attributes[api.AttributeDNSBlocked] != "" { // it has a trouble
+	if worst == nil {
+		return
+	}
+	if _, faulty := nodeFault(worst); faulty || worst.Problem != "" { // it has a trouble
 		return
 	}
 	if more := len(t.Evidence) - pairsShown; more > 0 {
