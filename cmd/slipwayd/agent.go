@@ -80,6 +80,9 @@ type joinFlags struct {
 	tokenFile   string
 	token       string
 	http, https int // ports of the router
+	// serving is called once the node has started and its router answers. If it is set, a router that exits before
+	// then ends the node.
+	serving func() error
 }
 
 func agentCommand() *cobra.Command {
@@ -178,7 +181,7 @@ func runNode(
 		Attributes:     f.edge.describe(cloud.attributes),
 		Layers:         engine.Engine, Metrics: registry, Log: log, LinkLocal: f.linkLocal, Router: routerAt(f.host, j),
 		WireGuard:   network.WireGuard{Addr: tunnel, Process: wireGuardProcess{p}},
-		RouterCalls: proxy.TakeCalls,
+		RouterCalls: proxy.TakeCalls, RouterFailure: func() string { return daemon.Failure(p.routerLog()) },
 		Attaching: func() {
 			if err := standInDaemon(p).Stop(ctx, time.Second); err != nil {
 				log.Warn("the stand-in of this node does not end", "err", err)
@@ -206,6 +209,9 @@ func runNode(
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return routing.supervise(ctx, ingress, log) })
+	if j.serving != nil {
+		group.Go(func() error { return routing.whenServing(ctx, p.routerLog(), j.serving) })
+	}
 	if engine.own != nil {
 		group.Go(func() error { return engine.own.Supervise(ctx, log) })
 	}

@@ -60,7 +60,7 @@ disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.snapshotter.v1.b
 		return up || err == nil && !runs
 	})
 	if !up {
-		return "", nil, api.Errorf(api.CodeUnavailable, "containerd does not answer; see %s", p.data("containerd.log"))
+		return "", nil, api.Errorf(api.CodeUnavailable, "containerd does not answer: %s", daemon.Failure(own.LogFile))
 	}
 	return p.containerdSocket(), own, nil
 }

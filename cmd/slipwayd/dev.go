@@ -17,7 +17,7 @@ import (
 	"slipway/server"
 )
 
-// Ready is how to reach the rack. dev writes it to <dir>/ready once the rack answers.
+// Ready is how to reach the rack. dev writes it to <dir>/ready once the server, the node and its router have started.
 type Ready struct {
 	Addr     string `json:"addr"`     // of the API
 	Registry string `json:"registry"` // of registry and metrics
@@ -36,6 +36,9 @@ func devCommand() *cobra.Command {
 		Long: `Run a server and a node in one process, to try and develop apps. Other machines cannot reach them, unless you
 change the addresses. For a public machine, use "slipwayd setup".
 
+If a default port is in use, the rack takes the next free one, says so, and keeps it for later starts. A port that
+you set with a flag is never changed.
+
 Ctrl-C ends the process, but containers keep running. To stop these too, use "slipwayd down".`,
 		Example: "  slipwayd dev\n  slipwayd dev --http 80 --https 443",
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -51,6 +54,14 @@ Ctrl-C ends the process, but containers keep running. To stop these too, use "sl
 			}
 			p, err := createPaths(s.dir)
 			if err != nil {
+				return err
+			}
+			unlock, err := lock(p)
+			if err != nil {
+				return err
+			}
+			defer unlock()
+			if err := choosePorts(cmd, p); err != nil {
 				return err
 			}
 			own := keepOwnLines(p.logs(), log)
@@ -71,11 +82,6 @@ Ctrl-C ends the process, but containers keep running. To stop these too, use "sl
 
 // dev runs server and agent in one process. They use the same connections as on two machines.
 func dev(ctx context.Context, p paths, s serverFlags, a agentFlags, own *ownLines) error {
-	unlock, err := lock(p)
-	if err != nil {
-		return err
-	}
-	defer unlock()
 	s.dir, s.bootstrap, s.privileged = p.data("server"), true, a.privileged // no network: the node chooses its own
 	config := s.config(own.of("server"))
 	if a.edge.https != 0 {
@@ -101,11 +107,8 @@ func dev(ctx context.Context, p paths, s serverFlags, a agentFlags, own *ownLine
 			Addr: srv.GRPCAddr(), Registry: srv.HTTPAddr(), CA: p.data("server/" + server.TrustFile),
 			Token: p.data("server/" + server.AdminTokenFile), HTTP: s.httpPort, HTTPS: s.httpsPort, Pid: os.Getpid(),
 		}
-		if err := writeReady(p, ready); err != nil {
-			return err
-		}
 		return runAgent(ctx, p, a, joinFlags{servers: []string{srv.GRPCAddr()}, token: token, http: s.httpPort,
-			https: s.httpsPort}, own.of("agent"))
+			https: s.httpsPort, serving: func() error { return writeReady(p, ready) }}, own.of("agent"))
 	})
 	err = group.Wait()
 	return errors.Join(err, os.RemoveAll(p.readyFile()))

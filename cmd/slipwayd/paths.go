@@ -51,6 +51,7 @@ func (p paths) containerdSocket() string { return p.run("containerd.sock") }
 func (p paths) routerSocket() string     { return p.run("router.sock") }
 func (p paths) shutdownSocket() string   { return p.run("shutdown.sock") }
 func (p paths) namesFile() string        { return p.run("names.json") }
+func (p paths) routerLog() string        { return p.data("router.log") }
 func (p paths) readyFile() string        { return p.data("ready") }
 
 // logs is the directory with the logs of processes.

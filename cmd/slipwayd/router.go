@@ -155,7 +155,7 @@ func routerDaemon(p paths, f agentFlags, http, https int) (*daemon.Daemon, error
 		return nil, err
 	}
 	return &daemon.Daemon{
-		Name: "router", PIDFile: p.run("router.pid"), LogFile: p.data("router.log"), TakesOver: true,
+		Name: "router", PIDFile: p.run("router.pid"), LogFile: p.routerLog(), TakesOver: true,
 		Args: append([]string{
 			self, "router", "--socket", p.routerSocket(), "--state", p.data("router.json"),
 			"--certificates", p.data("certificates"), "--isolation", firewall.TableFile(p.data("node")),

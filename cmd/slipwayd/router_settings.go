@@ -11,6 +11,8 @@ import (
 	"reflect"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"slipway/agent"
 	"slipway/agent/router"
@@ -60,7 +62,8 @@ func (f edgeFlags) describe(attributes map[string]string) map[string]string {
 // in a file, so that the router has them when the node starts without a server.
 type routing struct {
 	agent.Ingress
-	file string
+	file   string
+	exited atomic.Bool // a router that this agent started has exited
 
 	mu       sync.Mutex
 	settings api.RouterSettings
@@ -104,6 +107,7 @@ func (r *routing) supervise(
 		}
 		d, err := routerWith(settings)
 		if err == nil {
+			d.Exited = func() { r.exited.Store(true) }
 			err = d.Supervise(same, log)
 		}
 		replace()
@@ -112,4 +116,21 @@ func (r *routing) supervise(
 		}
 	}
 	return nil
+}
+
+// whenServing calls then as soon as the router answers. If the router exits first, it returns the router's own error.
+func (r *routing) whenServing(ctx context.Context, logFile string, then func() error) error {
+	for {
+		if _, err := r.Status(ctx); err == nil {
+			return then()
+		}
+		if r.exited.Load() {
+			return api.Errorf(api.CodeUnavailable, "the router failed to start: %s", daemon.Failure(logFile))
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(10 * time.Millisecond):
+		}
+	}
 }

@@ -31,6 +31,8 @@ type Daemon struct {
 	// TakesOver means that a new process can start beside a running one and replace it without a gap. The old one
 	// exits when it has nothing left to do.
 	TakesOver bool
+	// Exited is called when a process that Supervise has started is gone; may be nil.
+	Exited func()
 }
 
 // Start starts the daemon in its own session.
@@ -51,7 +53,7 @@ func (d *Daemon) Start() error {
 	go cmd.Wait() // reaps it if it exits before this process
 	at, err := startTime(pid)
 	if err != nil {
-		return fmt.Errorf("start %s: it ended at once, see %s: %w", d.Name, d.LogFile, err)
+		return fmt.Errorf("start %s: it ended at once: %s", d.Name, Failure(d.LogFile))
 	}
 	before, err := d.read()
 	if err != nil {
@@ -190,21 +192,30 @@ func (d *Daemon) end(ctx context.Context, s pidEntry, grace time.Duration) error
 // process, it is also how often Supervise looks.
 const restartPause = 500 * time.Millisecond
 
+// restartPauseMax is how far that time grows while a daemon exits right after each start.
+const restartPauseMax = 4 * time.Second
+
 // Supervise starts the daemon again whenever it has ended, until ctx ends. It sleeps while the daemon runs.
 func (d *Daemon) Supervise(ctx context.Context, log *slog.Logger) error {
 	if err := d.replaceOutdated(log); err != nil {
 		return err
 	}
-	for {
+	started := false
+	for pause := restartPause; ; {
 		list, err := d.read()
 		if err != nil {
 			return err
 		}
 		if len(list) > 0 && list[0].runs() {
+			pause = restartPause
 			if list[0].awaitEnd(ctx) == nil && ctx.Err() == nil {
 				continue
 			}
 		} else {
+			if started && d.Exited != nil {
+				d.Exited()
+			}
+			started = true
 			log.Info("daemon started", "name", d.Name)
 			if err := d.Start(); err != nil {
 				log.Error("daemon not started", "name", d.Name, "err", err)
@@ -213,8 +224,9 @@ func (d *Daemon) Supervise(ctx context.Context, log *slog.Logger) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(restartPause):
+		case <-time.After(pause):
 		}
+		pause = min(2*pause, restartPauseMax)
 	}
 }
 

@@ -19,9 +19,8 @@ import (
 )
 
 const (
-	busyboxPath = "/bin/busybox"
-	certsPath   = "/etc/ssl/certs/ca-certificates.crt"
-	pathBase    = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+	certsPath = "/etc/ssl/certs/ca-certificates.crt"
+	pathBase  = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 )
 
 // Busybox returns an image with a shell and the usual small tools: the machine's static busybox, a link for each of
@@ -35,6 +34,10 @@ func Busybox() (v1.Image, error) {
 }
 
 func busyboxLayer() (v1.Layer, error) {
+	busyboxPath := "/bin/busybox"
+	if _, err := os.Stat(busyboxPath); err != nil {
+		busyboxPath = "/usr/sbin/busybox" // on Fedora
+	}
 	list, err := exec.Command(busyboxPath, "--list").Output()
 	if err != nil {
 		return nil, fmt.Errorf("list applets of %s (is busybox-static installed?): %w", busyboxPath, err)

@@ -18,6 +18,7 @@ import (
 
 func TestBusyboxIsSoundAndDeterministic(t *testing.T) {
 	t.Parallel()
+	need.Program(t, "busybox")
 	a, err := Busybox()
 	if err != nil {
 		t.Fatal(err)
@@ -37,6 +38,7 @@ func TestBusyboxIsSoundAndDeterministic(t *testing.T) {
 func TestGolangIsCached(t *testing.T) {
 	t.Parallel()
 	need.Time(t)
+	need.Program(t, "busybox")
 	cache := t.TempDir()
 	a, err := Golang(cache)
 	if err != nil {
@@ -83,6 +85,7 @@ func TestGolangIsCached(t *testing.T) {
 // TestServiceIsKept: nothing is downloaded for a service whose layer is newer than the package lists.
 func TestServiceIsKept(t *testing.T) {
 	t.Parallel()
+	need.Program(t, "busybox")
 	if _, err := os.Stat(listsDir); err != nil {
 		need.Missing(t, "the package lists of Debian: run apt-get update")
 	}
@@ -145,6 +148,19 @@ func checkLayers(t *testing.T, img v1.Image) {
 			if got := fmt.Sprintf("sha256:%x", sum.Sum(nil)); got != want.String() {
 				t.Errorf("%s is %s, the content has %s", name, want, got)
 			}
+		}
+	}
+}
+
+func TestAFailedDownloadHasOneCause(t *testing.T) {
+	for out, want := range map[string]string{
+		"Ign:1 a\nErr:1 a\nE: Failed to fetch a  404\nE: Failed to fetch b  404\n": "Failed to fetch a  404",
+		"W: Failed to fetch lists  timeout\nE: Unable to locate package a\n":       "Failed to fetch lists  timeout",
+		"Reading lists\nKilled\n": "Killed",
+		"":                        "no apt-get",
+	} {
+		if got := aptCause([]byte(out), errors.New("no apt-get")); got != want {
+			t.Errorf("%q, want %q", got, want)
 		}
 	}
 }

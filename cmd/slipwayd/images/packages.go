@@ -2,6 +2,7 @@ package images
 
 import (
 	"archive/tar"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -160,11 +161,13 @@ func fetch(dir, name string) (debs []string, version string, err error) {
 	out, err := download()
 	if err != nil { // the package lists may be old or missing
 		if out, err = exec.Command("apt-get", "update").CombinedOutput(); err == nil {
+			update := out // it exits with 0 if it reaches no server
 			out, err = download()
+			out = append(update, out...)
 		}
 	}
 	if err != nil {
-		return nil, "", fmt.Errorf("fetch the Debian package %s: %w\n%s", name, err, out)
+		return nil, "", fmt.Errorf("fetch the Debian package %s: %s", name, aptCause(out, err))
 	}
 	debs, err = filepath.Glob(filepath.Join(dir, "*.deb"))
 	for _, deb := range debs {
@@ -177,6 +180,18 @@ func fetch(dir, name string) (debs []string, version string, err error) {
 		}
 	}
 	return debs, version, err
+}
+
+// aptCause returns the first error in the output of apt-get, which repeats it for every file. If there is none, it
+// returns the last line.
+func aptCause(out []byte, err error) string {
+	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
+	for _, line := range lines {
+		if strings.HasPrefix(line, "E: ") || strings.HasPrefix(line, "W: Failed to fetch") {
+			return line[len("E: "):]
+		}
+	}
+	return cmp.Or(lines[len(lines)-1], err.Error())
 }
 
 // unneededPackages and unneededFiles are prefixes of what a server does not need.
