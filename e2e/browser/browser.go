@@ -55,7 +55,7 @@ func Open(t *testing.T, server string, others ...string) *Browser {
 		chromedp.Headless, chromedp.NoSandbox, chromedp.DisableGPU, chromedp.NoFirstRun,
 		chromedp.IgnoreCertErrors, // racks sign their own
 		chromedp.Flag("host-resolver-rules", "MAP *.localhost 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1")}
-	if os.Geteuid() == 0 {
+	if need.Privileged() {
 		options = append(options, isolated(t, append([]string{at.Host}, others...)))
 	}
 	ctx, stop := chromedp.NewExecAllocator(context.Background(), options...)

@@ -12,6 +12,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"slipway/e2e/need"
 )
 
 // aloneVar is set for a test program that runs in its own network.
@@ -19,10 +21,10 @@ const aloneVar = "SLIPWAY_ALONE"
 
 // Alone runs the tests of a package in their own network namespace; call it from TestMain. There they cannot conflict
 // with a rack on this machine, or with the same tests in another clone, whatever ports, links and rules they use. The
-// namespace has the loopback interface and one more address, which leads nowhere. Without root, the tests run in the
-// normal network. It returns the exit code.
+// namespace has the loopback interface and one more address, which leads nowhere. Without privileges, the tests run
+// in the normal network. It returns the exit code.
 func Alone(m *testing.M) int {
-	if os.Geteuid() != 0 || os.Getenv(aloneVar) != "" {
+	if os.Getenv(aloneVar) != "" || !need.Privileged() {
 		return m.Run()
 	}
 	code, err := runAlone()

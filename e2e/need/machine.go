@@ -24,14 +24,6 @@ func Missing(t testing.TB, format string, args ...any) {
 	t.Skip(what)
 }
 
-// Root is for a test that mounts, makes namespaces, or gives files to others.
-func Root(t testing.TB) {
-	t.Helper()
-	if os.Geteuid() != 0 {
-		Missing(t, "root: run it with sudo")
-	}
-}
-
 // Containers is for what starts a node. A test says Rack instead, but for the one rack of make test.
 func Containers(t testing.TB) {
 	t.Helper()

@@ -55,6 +55,9 @@ func (t *tally) end(remark string, out io.Writer) error {
 			more = fmt.Sprintf(" and %d more", len(tests)-1)
 		}
 		fmt.Fprintf(out, "Skipped: %s%s: %s\n", tests[0], more, what)
+		if len(tests) > 1 {
+			fmt.Fprintf(out, "         in %s\n", countByPackage(tests))
+		}
 	}
 	for _, line := range t.causes {
 		fmt.Fprintln(out, line)
@@ -67,6 +70,20 @@ func (t *tally) end(remark string, out io.Writer) error {
 		return errFailed
 	}
 	return nil
+}
+
+// countByPackage lists the packages of some tests, each with how many of them it has.
+func countByPackage(tests []string) string {
+	counts := map[string]int{}
+	for _, test := range tests {
+		pkg, _, _ := strings.Cut(test, " ")
+		counts[pkg]++
+	}
+	var parts []string
+	for _, pkg := range slices.Sorted(maps.Keys(counts)) {
+		parts = append(parts, fmt.Sprintf("%s (%d)", pkg, counts[pkg]))
+	}
+	return strings.Join(parts, ", ")
 }
 
 // reader turns the events of one job into a tally, and a line for each package.

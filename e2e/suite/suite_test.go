@@ -147,3 +147,12 @@ func TestPartsCoverAll(t *testing.T) {
 		}
 	}
 }
+
+func TestSkipsAreCountedByPackage(t *testing.T) {
+	var sum tally
+	sum.lack("needs root", "b TestOne", "a TestTwo", "b TestThree")
+	var out strings.Builder
+	if err := sum.end("", &out); err != nil || !strings.Contains(out.String(), "and 2 more: needs root\n         in a (1), b (2)\n") {
+		t.Errorf("%v:\n%s", err, &out)
+	}
+}
