@@ -1,5 +1,4 @@
 # Two commands matter: `make up` and `make test`. `make help` has the others.
-GO      ?= go
 DIR     ?= .slipway
 CLUSTER ?= .cluster
 VERSION ?= $(shell scripts/version.sh)
@@ -15,17 +14,33 @@ export GO
 export CGO_ENABLED = 0
 export GOFLAGS    := $(FASTER) $(filter-out $(FASTER) -trimpath -ldflags=%,$(GOFLAGS)) -trimpath -ldflags=-s
 
+# sudo hides the user's Go. Tests and scripts call it by name, so its directory goes into PATH.
+ifeq ($(GO),)
+GO := $(shell scripts/find-go.sh)
+endif
+ifneq ($(filter /%,$(GO)),)
+export PATH := $(patsubst %/,%,$(dir $(GO))):$(PATH)
+endif
+
+# The programs that a node needs.
+NODE = containerd runc nft ip busybox tini-static curl jq
+
 .PHONY: up down cluster cluster-down test ci long lint bench peers build cli deb release reproducible audit generate
 .PHONY: reference site fmt clean help node
 
 ## up: start a rack and deploy examples/hello; DOMAIN=apps.example.com opens it to the world
-ifdef DOMAIN
-up: node build deb
+ifeq ($(OS),Windows_NT)
+up:
+	$(error Slipway runs on Linux. Run "wsl --install -d Debian", then follow "From a clone" in docs/start/laptop.md)
+else ifdef DOMAIN
+up:
+	@scripts/preflight.sh 'up DOMAIN=$(DOMAIN)'
+	@$(MAKE) --no-print-directory node deb
 	apt-get install -y --no-remove --allow-downgrades "./$$(ls -t bin/slipway_*.deb | head -n 1)"
 	slipwayd setup --domain '$(DOMAIN)'
 else
-up: node build
-	@scripts/up.sh $(DIR)
+up:
+	@scripts/up.sh '$(DIR)' '$(LDFLAGS)' $(NODE)
 endif
 
 ## down: stop the rack; leaves nothing but its data
@@ -43,6 +58,7 @@ cluster-down:
 
 ## test: the quick tests, and the life of an app on a real rack
 test:
+	@scripts/preflight.sh test
 	@$(GO) run ./e2e/suite test
 
 ## ci: what CI adds: the linter, the race detector, more racks, the release before, fuzzing
@@ -139,6 +155,5 @@ clean: down
 help:
 	@sed -n 's/^## //p' Makefile | awk -F': ' '{ printf "%-13s %s\n", $$1, substr($$0, length($$1) + 3) }'
 
-# What a node needs.
 node:
-	@scripts/install.sh containerd runc nft ip busybox tini-static curl jq
+	@scripts/install.sh $(NODE)
