@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
 
 	"slipway/api"
@@ -55,11 +56,20 @@ func (c *Engine) clear(id api.ProcessID) error {
 	}
 	for _, e := range list {
 		err := unix.Unmount(filepath.Join(dir, e.Name()), unix.MNT_DETACH|unix.UMOUNT_NOFOLLOW)
+		if errors.Is(err, unix.EPERM) && isNoMountPoint(filepath.Join(dir, e.Name())) {
+			continue // the kernel checks privileges first
+		}
 		if err != nil && !errors.Is(err, unix.EINVAL) { // EINVAL: not a mount point
 			return fmt.Errorf("unmount %s: %w", filepath.Join(dir, e.Name()), err)
 		}
 	}
 	return os.RemoveAll(dir)
+}
+
+// isNoMountPoint reports whether it is certain that nothing is mounted at a path.
+func isNoMountPoint(path string) bool {
+	mounted, err := mountinfo.Mounted(path)
+	return err == nil && !mounted
 }
 
 // Collect removes the directories of processes that the node does not know.
