@@ -49,6 +49,9 @@ func makeDeb(t *testing.T, version, bin, out string) string {
 // TestUnits checks the units with systemd, and looks for the settings that keep containers running.
 func TestUnits(t *testing.T) {
 	need.Program(t, "systemd-analyze")
+	if _, err := os.Stat("/run/systemd"); err != nil && os.Geteuid() != 0 {
+		need.Missing(t, "/run/systemd, for systemd-analyze: run sudo mkdir /run/systemd")
+	}
 	dir := t.TempDir()
 	for _, name := range []string{"slipway-server.service", "slipway-agent.service"} {
 		text, err := os.ReadFile(filepath.Join("systemd", name))
