@@ -9,7 +9,7 @@ cd "$(dirname "$0")/.."
 go=${GO:-go}
 build_log=bin/build.log
 job=      # the compiler or the deployment, while it runs in the background
-changed=  # set once this run has started or deployed something
+changed=  # set once this run has changed the rack
 warnings= # from slipwayd check
 trap '[ -z "$job" ] || kill "$job" 2>/dev/null || true' EXIT
 trap 'exit 130' INT TERM HUP
@@ -153,6 +153,7 @@ push_shop_images() {
 		[ -n "$changed" ] || [ ! -e "$dir/$image.pushed" ] || continue
 		if said=$(GOROOT=$("$go" env GOROOT) slipwayd image push --dir "$dir" $image 2>&1); then
 			touch "$dir/$image.pushed"
+			changed=yes
 			echo "      created the $image image"
 		else
 			echo "      The rack will pull $image from Docker Hub when an app needs it, because it could not be created here:"
