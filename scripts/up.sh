@@ -83,7 +83,7 @@ start_rack() {
 	mkdir -p "$dir"
 	rm -f "$dir/ready"
 	# shellcheck disable=SC2086 # a list
-	setsid env -u GOGC slipwayd dev ${SLIPWAYD_FLAGS:-} --dir "$dir" --log "$dir/slipwayd.log" \
+	setsid slipwayd dev ${SLIPWAYD_FLAGS:-} --dir "$dir" --log "$dir/slipwayd.log" \
 		>"$dir/slipwayd.out" 2>&1 </dev/null &
 	daemon=$!
 	ticks=0
