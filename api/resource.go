@@ -20,6 +20,8 @@ type ResourceInfo struct {
 	Written string `json:"written,omitempty"`
 	// URL is the URL for services; "" for callers who may not see environments.
 	URL string `json:"url,omitempty"`
+	// HiddenBy is the app's variable that services get instead of URL; "" if the app does not set it.
+	HiddenBy string `json:"hidden_by,omitempty"`
 	// ReadURL leads to the standbys; "" like URL, and for a database without them.
 	ReadURL string `json:"read_url,omitempty"`
 	// Copies describes the standbys; nil for a resource that has none and should have none.

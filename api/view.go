@@ -151,6 +151,8 @@ type ReleaseInfo struct {
 	Notes []string `json:"notes,omitempty"`
 	// Unused are those of EnvNames that no service gets. Lists of releases leave it out too.
 	Unused []string `json:"unused,omitempty"`
+	// Supplied are the variables that the rack gives to services for their resources. Lists of releases leave it out too.
+	Supplied []SuppliedVariable `json:"supplied,omitempty"`
 	// Stopped means that it has no processes, because somebody has stopped the app.
 	Stopped bool `json:"stopped,omitempty"`
 }

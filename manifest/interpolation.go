@@ -128,6 +128,9 @@ func (l *loader) offers(r *Resource) bool {
 
 // part returns a part of a resource.
 func (l *loader) part(r *Resource, part string) string {
+	if r.Hidden {
+		r = &Resource{Name: r.Name, Type: r.Type, URL: l.env[r.Variable()]}
+	}
 	unknown := r.Managed != "" || managed.IsReference(r.URL)
 	alternates := part == "USER" && strings.HasPrefix(r.URL, "postgres") && len(r.login) == 0
 	_, own := r.login["password"]

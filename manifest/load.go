@@ -33,6 +33,9 @@ type Options struct {
 	Files map[string]api.SourceFile
 	// Outside reports whether the rack does not run a resource. If it is nil, the rack runs all of them.
 	Outside func(api.ResourceName) bool
+	// Running reports whether the rack already runs a resource. Such a resource keeps running when the environment has
+	// its URL; see Resource.Hidden. If it is nil, no resource is running.
+	Running func(api.ResourceName) bool
 	// AWS means that the rack has an account at AWS, which holds the resources of some types.
 	AWS bool
 	// Places has the resources that are elsewhere than their types ask for. Without an account, the rack runs those of
@@ -89,6 +92,7 @@ func Load(text string, o Options) (*Manifest, error) {
 	m.NotActing, m.platforms, m.instead = l.Ineffective()
 	m.unused = l.unused(m, append(vars, l.values.used...))
 	if len(problems) == 0 {
+		m.supplied = l.supplied(m)
 		return m, nil
 	}
 	invalid := &Problems{Warnings: m.Warnings, More: more}

@@ -44,7 +44,8 @@ type Manifest struct {
 
 	texts        map[string]string // of the configs that are mounted, by api.File.Config
 	placeholders bool              // see api.ReleaseSecrets
-	leads        string            // see LeadsToData
+	supplied     []api.SuppliedVariable
+	leads        string // see LeadsToData
 
 	unused []string // variables of the environment that nothing here uses, sorted
 }

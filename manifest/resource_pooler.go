@@ -66,7 +66,9 @@ func (l *loader) poolers(m *Manifest) {
 			if s := &m.Services[k]; slices.ContainsFunc(s.Links, func(link Link) bool { return link.Resource == r.Name }) {
 				r.pooler = cmp.Or(r.pooler, newPooler(r, mode))
 				s.Spec.DependsOn = append(s.Spec.DependsOn, api.Dependency{Service: name, Condition: api.ConditionHealthy})
-				s.Env[directVariable(r.Name)] = r.URL
+				if !r.Hidden {
+					s.Env[directVariable(r.Name)] = r.URL
+				}
 			}
 		}
 		if r.pooler == nil {

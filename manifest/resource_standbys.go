@@ -135,7 +135,7 @@ func linkReads(s *Service, m *Manifest, resource string) {
 		return
 	}
 	for i := range m.Resources {
-		if r := &m.Resources[i]; string(r.Name) == resource && r.ReadURL() != "" {
+		if r := &m.Resources[i]; string(r.Name) == resource && !r.Hidden && r.ReadURL() != "" {
 			s.Env[variable] = r.ReadURL()
 		}
 	}

@@ -22,6 +22,9 @@ type Resource struct {
 	// Given is set if the environment contains the URL of the resource, so that the rack does not run one. Only a mailbox
 	// has a Service all the same, without copies.
 	Given bool `json:"given,omitempty"`
+	// Hidden is set instead of Given if the resource was already running. The rack keeps running it, but services get
+	// the URL in the environment.
+	Hidden bool `json:"hidden,omitempty"`
 	// Managed is the type of the resource if AWS holds it, such as rds-postgres; "" if it does not.
 	Managed string `json:"managed,omitempty"`
 	// As is the type that the rack runs for one of AWS, such as postgres for rds-postgres; "" for all others.
@@ -75,6 +78,10 @@ func (l *loader) resource(f tree.Field, m *Manifest) Resource {
 		Tags:    n.Get("tags").Texts(),
 		Given:   l.env[envPrefix(f.Name)+"_URL"] != "" && len(n.Get("aliases").Elements()) == 0,
 		node:    n,
+	}
+	if r.Given && l.keepsRunning(&r) {
+		r.Given = false
+		r.Hidden = true
 	}
 	switch {
 	case values.Label(strings.ReplaceAll(f.Name, "_", "-")) && strings.Contains(f.Name, "_") &&

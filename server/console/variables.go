@@ -10,6 +10,7 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/internal/dotenv"
+	"slipway/manifest"
 )
 
 // noRelease stands for the newest release of an app that has none, as in client.EnvChange.
@@ -153,11 +154,35 @@ func askSetVariables(l *call) (*form, error) {
 	if warning := undelivered(&r, set); warning != "" {
 		f.Warnings = append(f.Warnings, warning)
 	}
+	f.Warnings = append(f.Warnings, hiding(&r, set)...)
 	if replace {
 		f.Command = l.command("env set --replace --promote") + " < .env"
 	}
 	change := client.EnvChange{Set: set, Replace: replace}
 	return l.variablesForm(f, &app, &r, func() client.EnvChange { return change }), nil
+}
+
+// hiding returns a warning for each new variable that would hide a resource of a release.
+func hiding(r *api.ReleaseInfo, set map[string]string) (warnings []string) {
+	env := map[string]string{}
+	for _, name := range r.EnvNames {
+		env[name] = "1"
+	}
+	maps.Copy(env, set)
+	running := func(name api.ResourceName) bool {
+		return slices.ContainsFunc(r.Supplied, func(v api.SuppliedVariable) bool { return v.Resource == name })
+	}
+	m, err := manifest.Load(r.Manifest,
+		manifest.Options{Env: env, SkipRequired: true, AllowPrivileged: true, Running: running})
+	if err != nil { // the manifest needs the real values; the page of the deployment has the warning
+		return nil
+	}
+	for _, v := range m.Supplied() {
+		if set[v.Name] != "" && !slices.Contains(r.EnvNames, v.Name) && v.Warning() != "" {
+			warnings = append(warnings, v.Warning())
+		}
+	}
+	return warnings
 }
 
 // difference says by names what setting variables changes.
@@ -197,6 +222,10 @@ func askChangeVariable(l *call) (*form, error) {
 	}, &app, &r, func() client.EnvChange { return client.EnvChange{Set: map[string]string{name: l.text("value")}} })
 	if l.r.PostForm.Has("value") && strings.TrimSpace(l.text("value")) == "" {
 		l.askBeforeEmptying(f, name)
+	} else if hides := hiding(&r, map[string]string{name: l.text("value")}); len(hides) > 0 {
+		f.Fields = append(f.Fields, field{Name: "compared", Kind: "hidden", Value: "hides"})
+		f.Again = l.field("compared") != "hides"
+		f.Warnings = append(f.Warnings, hides...)
 	} else if warning := undelivered(&r, map[string]string{name: l.text("value")}); warning != "" &&
 		!slices.Contains(r.EnvNames, name) { // else its row has said so
 		f.Fields = append(f.Fields, field{Name: "compared", Kind: "hidden", Value: "unused"})

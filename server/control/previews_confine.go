@@ -23,6 +23,7 @@ func isPreview(v *state.View, app api.AppName) bool {
 // optionsFor is options for the manifest of an app. A preview gets no privileges, and nothing at AWS.
 func (s *Server) optionsFor(app api.AppName, o manifest.Options) manifest.Options {
 	o = s.options(o)
+	o.Running = runningResources(s.cfg.Store.View(), app)
 	if isPreview(s.cfg.Store.View(), app) {
 		o.AllowPrivileged, o.AWS = false, false
 	}

@@ -42,6 +42,7 @@ func (s *Server) GetRelease(ctx context.Context, r *pb.ObjectRequest) (*api.Rele
 	read, err := s.summarize(release)
 	if err == nil {
 		info.Unused = read.Unused
+		info.Supplied = read.Supplied
 	}
 	return document(info, err)
 }

@@ -40,6 +40,9 @@ func (s *Server) checkLinks(v *state.View, a *api.App, r *api.Release) error {
 	if err != nil {
 		return err
 	}
+	if err := checkKeepsResources(v, a, r, read.Given); err != nil {
+		return err
+	}
 	return s.checkLinked(v, a, read.Unlinked, fmt.Sprintf("release %s (v%d) was not deployed", r.ID, r.Number))
 }
 

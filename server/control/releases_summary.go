@@ -18,6 +18,8 @@ type manifestSummary struct {
 	Notes    []string                   // what it asks for and the rack does not support
 	Unlinked []string                   // resources that its services use but cannot find
 	Unused   []string                   // variables that no service gets
+	Supplied []api.SuppliedVariable     // variables that the rack gives to services
+	Given    []api.ResourceName         // resources that do not run, because a variable has their URL
 }
 
 // summaryCache has the summaries of releases. A release never changes, so it is read once. The cache is not part of the
@@ -75,6 +77,8 @@ func (s *Server) summarize(r *api.Release) (*manifestSummary, error) {
 	}
 	if err == nil {
 		out.Unused = m.Unused()
+		out.Supplied = m.Supplied()
+		out.Given = givenResources(m)
 		out.Commands, out.Notes, out.Unlinked = commandsOf(m),
 			slices.Concat(notesOf(m), idleTimers(m, r.Timers), unsupportedFeatures(m, r.Services)), m.Unlinked()
 	}

@@ -77,6 +77,9 @@ func resourceInfo(v *state.View, a *api.App, r *manifest.Resource) api.ResourceI
 	case r.Service == nil || r.Given:
 		return info
 	}
+	if r.Hidden {
+		info.HiddenBy = r.Variable()
+	}
 	info.Place = api.PlaceRack
 	info.Service, info.Image, info.Status = r.Service.Spec.Name, r.Service.Spec.Image, "starting"
 	info.Port = r.Service.Spec.Port.Number

@@ -10,6 +10,7 @@ import (
 	"slipway/api/managed"
 	"slipway/api/pb"
 	"slipway/manifest"
+	"slipway/manifest/links"
 	"slipway/manifest/tools"
 	"slipway/raftstore/state"
 )
@@ -207,6 +208,10 @@ func (s *Server) retyped(m *move) (text string, options map[string]string, err e
 	env, err := s.releaseValues(m.now)
 	if err != nil {
 		return "", nil, err
+	}
+	if variable := links.Prefix(string(m.Name)) + "_URL"; env[variable] != "" {
+		return "", nil, api.Errorf(api.CodeConflict,
+			"%s hides the resource %s; before you move it, run: slipway env unset %[1]s --promote", variable, m.Name)
 	}
 	o := manifest.Options{Env: env, SkipRequired: true, AllowPrivileged: true, AWS: true}
 	read, err := manifest.Load(m.now.Manifest, o)

@@ -43,6 +43,7 @@ func placesIn(v *state.View, release api.ReleaseID) map[api.ResourceName]api.Pla
 // optionsOf returns the options with which the manifest of a release gives its resources as they are.
 func (s *Server) optionsOf(r *api.Release, o manifest.Options) manifest.Options {
 	o.Outside, o.AWS, o.URL = outsideRack(r.Services), r.Managed != nil, s.publicURL(r.App)
+	o.Running = func(name api.ResourceName) bool { return !outsideRack(r.Services)(name) }
 	if r.Build == "" {
 		return o
 	}

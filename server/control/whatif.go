@@ -141,6 +141,7 @@ func (q *Inspector) newServices(app api.AppName, text string) ([]api.ServiceSpec
 		return nil, api.Errorf(api.CodeInvalid, "nothing to change: the manifest is empty")
 	}
 	options := manifest.Options{SkipRequired: true, AllowPrivileged: q.AllowPrivileged, CheckHostPaths: true}
+	options.Running = runningResources(q.View, app)
 	if q.Env != nil {
 		var err error
 		if options.Env, err = q.Env(app); err != nil {

@@ -190,7 +190,7 @@ func (s CLI) changeEnv(ctx context.Context, what string, change client.EnvChange
 		return s.Println(string(r.ID))
 	}
 	return s.Print(r, func() error {
-		s.sayUnused(ctx, rack, app, r.ID, change.Set)
+		s.warnOfVariables(ctx, rack, app, r.ID, change.Set)
 		next := "promote"
 		if r.Build == "" {
 			next = "deploy"
@@ -200,11 +200,16 @@ func (s CLI) changeEnv(ctx context.Context, what string, change client.EnvChange
 	})
 }
 
-// sayUnused warns of variables that were just set, and that the manifest gives to no service.
-func (s CLI) sayUnused(
+// warnOfVariables warns of variables that were just set, and that hide a resource or reach no service.
+func (s CLI) warnOfVariables(
 	ctx context.Context, rack *client.Client, app api.AppName, id api.ReleaseID, set map[string]string,
 ) {
 	r, _ := rack.Release(ctx, app, string(id)) // the deployment says it too
+	for _, v := range r.Supplied {
+		if _, isSet := set[v.Name]; isSet && v.Warning() != "" {
+			fmt.Fprintf(s.Err, "WARNING: %s\n", shell.OneLine(v.Warning()))
+		}
+	}
 	unused := slices.DeleteFunc(r.Unused, func(name string) bool {
 		_, is := set[name]
 		return !is

@@ -78,11 +78,19 @@ func (s CLI) listResources(ctx context.Context) error {
 	return s.Print(resources, func() error {
 		var rows [][]string
 		for _, r := range resources {
-			rows = append(rows, []string{string(r.Name), r.Type, r.Status, nodeOf(&r),
+			rows = append(rows, []string{string(r.Name), r.Type, resourceStatus(&r), nodeOf(&r),
 				shell.OneLine(cmp.Or(r.Waiting, r.Problem))})
 		}
 		return s.Table([]string{"RESOURCE", "TYPE", "STATUS", "NODE", "WAITS FOR"}, rows)
 	})
+}
+
+// resourceStatus returns the status of a resource, with the variable that hides it.
+func resourceStatus(r *api.ResourceInfo) string {
+	if r.HiddenBy == "" {
+		return r.Status
+	}
+	return r.Status + ", hidden by " + r.HiddenBy
 }
 
 // nodeOf returns where a resource runs.
@@ -121,7 +129,8 @@ func (s CLI) describeResource(
 	}
 	return s.Print(r, func() error {
 		return s.PrintFields(append([]string{"Name", string(r.Name), "Type", r.Type, "In the manifest", r.Written,
-			"Place", string(r.Place), "Status", r.Status, "Problem", r.Problem, "Waits for", r.Waiting, "Image", r.Image,
+			"Place", string(r.Place), "Status", resourceStatus(&r), "Problem", r.Problem,
+			"Waits for", r.Waiting, "Image", r.Image,
 			"Name at AWS", r.AWS, "Process", string(r.Process), "Node", r.Node, "URL", r.URL,
 			"Password", s.passwordLine(r.Password), "Killed", r.Killed, "Backup", s.backupLine(r.Backup)},
 			slices.Concat(s.archiveLines(r.Archive), copiesLines(r), usageLines(r.Usage))...)...)
