@@ -61,7 +61,7 @@ func Serve(ctx context.Context, addr, dir, name, user, password string) error {
 	server, err := s3api.New(s, middlewares.RootUserConfig{Access: user, Secret: password}, api.BucketRegion,
 		auth.NewIAMServiceSingle(root), nil, nil, nil, nil,
 		s3api.WithQuiet(), s3api.WithKeepAlive(), s3api.WithHealth("/health"), s3api.WithMpMaxParts(partsMax),
-		s3api.WithConcurrencyLimiter(2*requestsMax, requestsMax),
+		s3api.WithConcurrencyLimiter(2*requestsMax, requestsMax), s3api.WithMiddleware("/", prepareForms),
 		s3api.WithCORSAllowOrigin("*")) // a signature gives the right, and no cookie does
 	if err != nil {
 		return err

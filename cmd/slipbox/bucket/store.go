@@ -10,6 +10,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/versity/versitygw/backend"
 	"github.com/versity/versitygw/backend/posix"
 	"github.com/versity/versitygw/s3err"
 	"github.com/versity/versitygw/s3response"
@@ -46,6 +47,15 @@ func checkKey(key string) error {
 			Description: "A bucket in the rack cannot store this key, because " + why + ". Choose another key."}
 	}
 	return nil
+}
+
+// checkSource refuses to copy from a key that cannot exist. The library would read another object.
+func checkSource(source *string) error {
+	_, key, _, err := backend.ParseCopySource(aws.ToString(source))
+	if err == nil && checkKey(key) != nil {
+		return s3err.GetAPIError(s3err.ErrNoSuchKey)
+	}
+	return err
 }
 
 // change changes what is at a path, for a key, and syncs it.
@@ -98,6 +108,9 @@ func (s store) PutObject(ctx context.Context, in s3response.PutObjectInput) (s3r
 
 // CopyObject implements backend.Backend.
 func (s store) CopyObject(ctx context.Context, in s3response.CopyObjectInput) (s3response.CopyObjectOutput, error) {
+	if err := checkSource(in.CopySource); err != nil {
+		return s3response.CopyObjectOutput{}, err
+	}
 	return change(*in.Key, filepath.Join(*in.Bucket, *in.Key), func() (s3response.CopyObjectOutput, error) {
 		return s.Posix.CopyObject(ctx, in)
 	})
@@ -145,6 +158,9 @@ func (s store) UploadPart(ctx context.Context, in *s3.UploadPartInput) (*s3.Uplo
 
 // UploadPartCopy implements backend.Backend.
 func (s store) UploadPartCopy(ctx context.Context, in *s3.UploadPartCopyInput) (s3response.CopyPartResult, error) {
+	if err := checkSource(in.CopySource); err != nil {
+		return s3response.CopyPartResult{}, err
+	}
 	part := filepath.Join(uploads(*in.Bucket, *in.Key), *in.UploadId, fmt.Sprint(*in.PartNumber))
 	return change(*in.Key, part, func() (s3response.CopyPartResult, error) { return s.Posix.UploadPartCopy(ctx, in) })
 }
