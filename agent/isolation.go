@@ -79,7 +79,7 @@ func (n *Node) startFirewall(ctx context.Context) error {
 	processes := map[api.ProcessID]firewall.Process{}
 	for id, r := range records {
 		if port, err := n.network.Port(id); err == nil { // or else it has no network
-			processes[id] = firewall.Process{Port: port, Key: keyOf(&r.Assignment)}
+			processes[id] = firewall.Process{Port: port, Key: keyOf(&r.Assignment), NoMail: r.Assignment.NoMail}
 			n.locals.adopt(&r.Assignment, port.Addr)
 		}
 	}
@@ -98,7 +98,7 @@ func (n *Node) guard(ctx context.Context, a *api.Assignment) error {
 	}
 	port, err := n.network.Port(a.Process)
 	if err == nil {
-		err = n.firewall.Add(ctx, a.Process, firewall.Process{Port: port, Key: keyOf(a)})
+		err = n.firewall.Add(ctx, a.Process, firewall.Process{Port: port, Key: keyOf(a), NoMail: a.NoMail})
 	}
 	if err == nil && (a.Spec.InitContainer != nil || n.firewall.Guards()) {
 		n.agent.announce(a.Process, port.Addr.String())

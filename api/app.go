@@ -46,6 +46,8 @@ type App struct {
 	Confined bool `json:"confined,omitzero" since:"12"`
 	// Trial means that it is the clone in which the rack tries an update. It reaches nothing but its own services.
 	Trial bool `json:"trial,omitzero" since:"13"`
+	// Mail says whether a clone may send mail.
+	Mail MailPolicy `json:"mail,omitempty" since:"14"`
 	// UpdateSought is when the rack last began to look for new images.
 	UpdateSought time.Time `json:"update_sought,omitzero" since:"13"`
 	// Held is the manifest that the rack holds for it; nil if it holds none.

@@ -32,6 +32,8 @@ type Assignment struct {
 	InitImage Image            `json:"init_image,omitzero"`
 	Run       *RunSpec         `json:"run,omitempty"`
 	Build     *BuildAssignment `json:"build,omitempty"`
+	// NoMail closes the mail ports outside the rack for the process.
+	NoMail bool `json:"no_mail,omitempty"`
 	// Portless means that no service of its release has a port, so that one which the process opens is news.
 	Portless bool `json:"portless,omitempty"`
 	// Connections is that of ResourceInfo, for the server of a resource. With it, the node notices when that is full.

@@ -145,4 +145,7 @@ type CloneRequest struct {
 	Expires time.Time
 	// Data fills its databases and volumes before anything starts. With Confined, it can call no other app.
 	Data, Confined bool
+	// ShareData lets it use the origin's data outside the app, such as a shared database. SendMail lets it use the
+	// origin's mail provider.
+	ShareData, SendMail bool
 }

@@ -157,6 +157,9 @@ func contentsOf(
 	for _, p := range locals {
 		c.others[element{set: setPorts, link: p.Link}] = true
 		c.others[element{set: setSources, link: p.Link, mac: string(p.MAC), addr: p.Addr}] = true
+		if p.NoMail {
+			c.others[element{set: setMailless, addr: p.Addr}] = true
+		}
 	}
 	for _, a := range t.Nodes {
 		c.others[element{set: setNodes, addr: a}] = true

@@ -49,6 +49,8 @@ func TableFile(dir string) string { return filepath.Join(dir, "isolation.json") 
 type Process struct {
 	network.Port
 	Key api.ServiceKey
+	// NoMail closes the mail ports outside the rack for the process.
+	NoMail bool
 }
 
 // Firewall is that of one node.

@@ -17,6 +17,7 @@ const (
 	setClosed   = "closed"   // those of closed services
 	setConfined = "confined" // those of confined apps
 	setOffline  = "offline"  // those of apps that reach nothing outside
+	setMailless = "mailless" // those of the node's processes that may send no mail
 	setMay      = "may"      // the number of an app or a team, with a closed or confined process that it may call
 	setNodes    = "nodes"
 	setAway     = "away"
@@ -25,6 +26,9 @@ const (
 
 // The sets in which the kernel counts, by the addresses of both ends.
 const setPassed, setRefused = "passed", "refused"
+
+// mailPorts are the ports of SMTP, and the alternatives that large providers offer.
+const mailPorts = "{ 25, 465, 587, 2465, 2525, 2587 }"
 
 // script returns what replaces both tables in one transaction. Their sets are empty.
 //
@@ -45,7 +49,7 @@ func script(table, bridge string, t *isolation.Table) string {
 		ip daddr != NETWORK tcp dport 2049 meta mark set ip saddr map @teams meta mark set 0 goto end`
 	}
 	return strings.NewReplacer("TABLE", table, "BRIDGE", strconv.Quote(bridge), "NETWORK", t.Network.String(),
-		"MASK", t.ProcessMask().String()).Replace(`table bridge TABLE
+		"MAIL", mailPorts, "MASK", t.ProcessMask().String()).Replace(`table bridge TABLE
 delete table bridge TABLE
 table bridge TABLE {
 	set ports { type ifname; }
@@ -67,6 +71,7 @@ table ip TABLE {
 	set closed { type ipv4_addr; }
 	set confined { type ipv4_addr; }
 	set offline { type ipv4_addr; }
+	set mailless { type ipv4_addr; }
 	set may { type mark . ipv4_addr; }
 	set nodes { type ipv4_addr; }
 	set away { type ipv4_addr; }
@@ -95,6 +100,7 @@ table ip TABLE {
 		ip saddr @confined ip daddr @known goto check
 	}
 	chain calls {
+		ip saddr @mailless ip daddr != NETWORK tcp dport MAIL goto end
 		` + guard + `
 		ip saddr != NETWORK accept
 		ip daddr != NETWORK accept

@@ -83,9 +83,27 @@ func (c *Client) BeginRestore(ctx context.Context, app api.AppName, r RestoreReq
 // BeginClone begins to clone an app. The rack fills, deploys and scales the clone. If it fails before the deployment,
 // the clone is deleted.
 func (c *Client) BeginClone(ctx context.Context, r api.CloneRequest) (api.Operation, error) {
+	return c.BeginCloneWith(ctx, r, nil)
+}
+
+// cloneOptionsFormat is the first format in which a clone can get its own variables, or send mail.
+const cloneOptionsFormat = 14
+
+// BeginCloneWith is BeginClone with variables that replace those of the origin. An empty value removes a variable.
+func (c *Client) BeginCloneWith(ctx context.Context, r api.CloneRequest, env map[string]string) (api.Operation, error) {
+	if len(env) > 0 || r.SendMail { // an older rack would ignore them, and give the clone the origin's database
+		u, err := c.PlanUpgrade(ctx)
+		if err != nil {
+			return api.Operation{}, err
+		}
+		if u.Format < cloneOptionsFormat {
+			return api.Operation{}, api.Errorf(api.CodeConflict,
+				"--env and --send-mail need a rack of version 0.5; upgrade it first: slipway rack upgrade")
+		}
+	}
 	asked := &pb.CloneAppRequest{
 		App: string(r.Name), Origin: string(r.Origin), Team: string(r.Team), Data: r.Data, Confined: r.Confined,
-		RequestId: requestID(),
+		ShareData: r.ShareData, SendMail: r.SendMail, Env: env, RequestId: requestID(),
 	}
 	if !r.Expires.IsZero() {
 		asked.Expires = r.Expires.Unix()

@@ -36,6 +36,8 @@ func TestEverydayWork(t *testing.T) {
 	share(t, map[string]func(*testing.T, *rack){
 		"verbs": verbsWork, "bad-releases": badReleasesGoBack, "push": pushDeploys, "import": importedImagesRun,
 		"clone": cloneHasTheData, "copy": databaseMovesToAnother,
+		"pasted": pastedURLHidesTheDatabase, "shared": copiesLeaveASharedDatabase, "mail": copiesMailNobody,
+		"forms": formsKeepTheirFileNames,
 	})
 }
 

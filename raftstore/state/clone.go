@@ -19,6 +19,8 @@ type Clone struct {
 	// Release is that of the origin which it gets. With Data, it gets the data too.
 	Release api.ReleaseID `json:"release"`
 	Data    bool          `json:"data,omitempty"`
+	// Env has the variables that replace those of the origin, encrypted.
+	Env []byte `json:"env,omitempty" since:"14"`
 	// Author has asked for it, and Why is the author's explanation.
 	Author  string    `json:"author"`
 	Why     string    `json:"why,omitempty"`
@@ -55,6 +57,7 @@ type (
 		App     api.App
 		Release api.ReleaseID
 		Data    bool
+		Env     []byte `json:",omitempty" since:"14"`
 	}
 	// MoveClone takes a clone to its next stage, with the command that begins it.
 	MoveClone struct {
@@ -119,7 +122,7 @@ func (cmd BeginClone) changeOperation(c *change) *api.Error {
 	}
 	c.saveClone(Clone{
 		ID: cmd.Clone, App: cmd.App.Name, Origin: origin.Name, Release: cmd.Release, Data: cmd.Data, Author: c.actor,
-		Why: c.reason, Created: c.at, Stage: CloneBuild,
+		Why: c.reason, Created: c.at, Stage: CloneBuild, Env: cmd.Env,
 	})
 	c.event("clone.started", cmd.App.Name, string(cmd.Clone), "of "+string(origin.Name))
 	return nil

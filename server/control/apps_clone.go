@@ -3,7 +3,6 @@ package control
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -11,7 +10,6 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
-	"slipway/manifest"
 	"slipway/raftstore/state"
 )
 
@@ -26,7 +24,7 @@ func (s *Server) CloneApp(ctx context.Context, r *pb.CloneAppRequest) (*api.Buil
 	if _, err := s.propose(ctx, req, "app", state.CreateApp{App: app}); err != nil {
 		return nil, err
 	}
-	id, err := s.fillCopy(ctx, app.Name, release, r.GetRequestId())
+	id, err := s.fillCopy(ctx, &app, release, r.GetEnv(), r.GetRequestId())
 	if err != nil {
 		_, undone := s.propose(context.WithoutCancel(ctx), req, "undo", state.DeleteApp{App: app.Name})
 		if undone != nil {
@@ -65,36 +63,44 @@ func (s *Server) newClone(
 	default:
 		app.Team, err = s.teamFor(ctx, v, app.Name, api.TeamName(r.GetTeam()), origin.Team)
 	}
+	if err == nil {
+		app.Mail, err = mailPolicy(v, r)
+	}
+	if err == nil {
+		_, err = changedEnv(nil, &pb.SetEnvRequest{Set: r.GetEnv()})
+	}
+	if err == nil && !r.GetShareData() {
+		err = s.checkCloneData(v, &app, release, r.GetEnv())
+	}
 	return v, app, release, err
 }
 
-// fillCopy gives a new app the environment of a release, and its build with the images. call is the request ID.
+// fillCopy gives a new app the environment of a release, and its build with the images. chosen are the
+// variables that differ, and call is the request ID.
 func (s *Server) fillCopy(
-	ctx context.Context, app api.AppName, release *api.Release, call string,
+	ctx context.Context, app *api.App, release *api.Release, chosen map[string]string, call string,
 ) (api.BuildID, error) {
 	v := s.cfg.Store.View()
 	build, ok := v.Build(release.Build)
 	if !ok {
 		return "", api.NotFound("build", string(release.Build), nil)
 	}
-	sized := &api.Release{App: app, Services: release.Services, Managed: release.Managed}
+	sized := &api.Release{App: app.Name, Services: release.Services, Managed: release.Managed}
 	if err := v.CheckQuota(sized); err != nil { // or the clone would stay, and could not be deployed
 		return "", err
 	}
-	env, err := s.releaseEnv(release)
+	secrets, err := s.secrets.Release(release)
 	if err != nil {
 		return "", err
 	}
-	for name := range manifest.Mailboxes(release.Manifest, env) { // the login of a provider stays with its app
-		delete(env, name)
-	}
+	env := cloneEnv(app, release.Manifest, &secrets, chosen)
 	if len(env) > 0 {
-		_, err := s.SetEnv(ctx, &pb.SetEnvRequest{App: string(app), Set: env, Replace: true, RequestId: call})
+		_, err := s.SetEnv(ctx, &pb.SetEnvRequest{App: string(app.Name), Set: env, Replace: true, RequestId: call})
 		if err != nil {
 			return "", err
 		}
 	}
-	return s.copyBuild(ctx, build, app, call)
+	return s.copyBuild(ctx, build, app.Name, call)
 }
 
 // copyBuild gives an app a build of another one, with the images.
@@ -173,46 +179,4 @@ func leaveToOthers(v *state.View, app api.AppName, services []api.ServiceSpec) {
 			one.Balancers = nil
 		}
 	}
-}
-
-// cloneNotes warns of the directories of NFS servers that a clone can write to, and that its origin mounts too.
-func cloneNotes(v *state.View, r *api.Release) (notes []string) {
-	a, ok := v.App(r.App)
-	if !ok {
-		return nil
-	}
-	origin, ok := v.App(a.Origin)
-	if !ok {
-		return nil
-	}
-	active, ok := v.Release(origin.Release)
-	if !ok {
-		return nil
-	}
-	theirs := map[string]bool{}
-	for _, m := range nfsMounts(active) {
-		theirs[m.Share] = true
-	}
-	for _, m := range nfsMounts(r) {
-		if theirs[m.Share] && !m.ReadOnly {
-			delete(theirs, m.Share)
-			notes = append(notes, fmt.Sprintf("%s mounts %s, as %s does: what it writes or deletes there, it does to the "+
-				"files of %[3]s; give it another directory in its manifest", a.Name, m.Share, origin.Name))
-		}
-	}
-	return notes
-}
-
-// nfsMounts returns the directories of NFS servers in a release, without the file systems that AWS holds for its app.
-func nfsMounts(r *api.Release) (all []api.Mount) {
-	for i := range r.Services {
-		all = append(all, r.Services[i].Mounts...)
-		if own := r.Services[i].InitContainer; own != nil {
-			all = append(all, own.Mounts...)
-		}
-	}
-	return slices.DeleteFunc(all, func(m api.Mount) bool {
-		server, _, _ := strings.Cut(m.Share, ":")
-		return m.Share == "" || r.Managed[api.ResourceName(server)] != nil
-	})
 }

@@ -25,6 +25,11 @@ func (s *Server) beginClone(ctx context.Context, r *pb.CloneAppRequest) (op api.
 	}
 	req := s.request(ctx, r.GetRequestId())
 	cmd := state.BeginClone{Clone: req.ids.Operation(), App: app, Release: release.ID, Data: r.GetData()}
+	if len(r.GetEnv()) > 0 {
+		if cmd.Env, err = seal(s.secrets.keyring, r.GetEnv(), "clone/"+string(cmd.Clone)); err != nil {
+			return op, err
+		}
+	}
 	if _, err := s.propose(ctx, req, "clone", cmd); err != nil {
 		return op, err
 	}
@@ -70,12 +75,7 @@ func (s *Server) stepClone(ctx context.Context, id api.OperationID) error {
 	ctx = pb.Received(s.cfg.As(ctx, c.Author, c.App), c.Why)
 	switch next := operations.NextOfClone(v, c, api.NewIDs(s.cfg.Rand())); {
 	case next.Fill:
-		release, kept := v.Release(c.Release)
-		if !kept {
-			return api.NotFound("release", string(c.Release), nil)
-		}
-		_, err := s.fillCopy(ctx, c.App, release, string(id))
-		return err
+		return s.fillClone(ctx, v, c)
 	case next.Deploy != "":
 		_, err := s.Promote(ctx, &pb.ObjectRequest{App: string(c.App), Id: string(next.Deploy), RequestId: string(id)})
 		return err
@@ -84,4 +84,18 @@ func (s *Server) stepClone(ctx context.Context, id api.OperationID) error {
 		return err
 	}
 	return nil
+}
+
+// fillClone gives a clone its variables and its build.
+func (s *Server) fillClone(ctx context.Context, v *state.View, c *state.Clone) error {
+	release, kept := v.Release(c.Release)
+	if !kept {
+		return api.NotFound("release", string(c.Release), nil)
+	}
+	app, _ := v.App(c.App) // its deletion ends the clone
+	chosen, err := open[map[string]string](s.secrets.keyring, c.Env, "clone/"+string(c.ID))
+	if err == nil {
+		_, err = s.fillCopy(ctx, app, release, chosen, string(c.ID))
+	}
+	return err
 }

@@ -110,8 +110,10 @@ func TestWhatReplacesTheSharesOfAPreview(t *testing.T) {
 		{Name: "stateful", Mounts: []api.Mount{files}, Volumes: []api.Volume{{Name: "own", PerCopy: true}}},
 	}
 	confine(&api.PreviewOf{}, all)
-	if left := nfsMounts(&api.Release{Services: all}); len(left) > 0 {
-		t.Errorf("it mounts %+v", left)
+	for _, s := range all {
+		if slices.ContainsFunc(s.Mounts, func(m api.Mount) bool { return m.Share != "" }) {
+			t.Errorf("%s mounts %+v", s.Name, s.Mounts)
+		}
 	}
 	web, worker, prepared, stateful := all[0], all[1], all[2], all[3]
 	name, second := withoutShare(files).ID, withoutShare(other).ID
@@ -153,8 +155,9 @@ func TestACloneWarnsOfTheSharesOfItsOrigin(t *testing.T) {
 		{"copy", files, 1}, {"shop", files, 0}, {"copy", api.Mount{Share: "nfs.test:/copy"}, 0},
 		{"copy", api.Mount{Share: files.Share, ReadOnly: true}, 0},
 	} {
-		if got := cloneNotes(s.View(), new(release(c.app, c.mount))); len(got) != c.notes {
-			t.Errorf("%s with %+v: %q", c.app, c.mount, got)
+		server := &Server{secrets: &Secrets{}}
+		if got, err := server.copyNotes(s.View(), new(release(c.app, c.mount))); err != nil || len(got) != c.notes {
+			t.Errorf("%s with %+v: %q, %v", c.app, c.mount, got, err)
 		}
 	}
 }

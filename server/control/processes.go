@@ -148,6 +148,9 @@ func (s *Server) newRun(v *state.View, a *api.App, r *pb.RunRequest, req request
 		}
 	}
 	spec, err := releaseService(release, r.GetService())
+	if err == nil {
+		err = s.checkTestData(v, release, spec, r)
+	}
 	if err != nil {
 		return nil, err
 	}

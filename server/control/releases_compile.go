@@ -161,7 +161,7 @@ func (s *Server) compileServices(r release, env map[string]string, out *api.Rele
 	if r.moves != "" {
 		err = movingResource(v, out, r.moves)
 	}
-	err = cmp.Or(err, checkPlaces(v, out, r.moves), confineRelease(v, out, &secrets))
+	err = cmp.Or(err, checkPlaces(v, out, r.moves), s.checkPreviewData(v, out, secrets), confineRelease(v, out, &secrets))
 	return secrets, err
 }
 

@@ -22,7 +22,11 @@ func (s *Server) releaseNotes(r *api.Release) ([]string, error) {
 		return nil, err
 	}
 	v := s.cfg.Store.View()
-	return slices.Concat(read.Notes, renameNotes(v, r), upgradeNotes(v, r), cloneNotes(v, r), s.unkeptVolumes(r),
+	ofCopy, err := s.copyNotes(v, r)
+	if err != nil {
+		return nil, err
+	}
+	return slices.Concat(read.Notes, renameNotes(v, r), upgradeNotes(v, r), ofCopy, s.unkeptVolumes(r),
 		s.overlayNotes(r), s.riskNotes(v, r)), nil
 }
 

@@ -45,6 +45,7 @@ func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, er
 		Purge: app.Deleting && v.PurgesVolumesOnDelete(), Volumes: app.Volumes, Process: p.ID, App: p.App, Service: p.Service,
 		Kind: p.Kind, Slot: p.Slot, Release: p.Release,
 		Attempt: p.Attempt, Desired: p.Desired, Ask: p.Ask, Grant: p.Grant, Run: p.Run,
+		NoMail: app.BlocksMail() || p.Rehearses() != "",
 	}
 	if p.Kind == api.KindBuild {
 		return buildAssignment(v, p, a, open)
@@ -56,6 +57,9 @@ func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, er
 		return a, err
 	}
 	if err := from.addSpec(&a); err != nil {
+		return a, err
+	}
+	if err := from.confineTest(&a); err != nil {
 		return a, err
 	}
 	if err := from.addSecrets(&a); err != nil {
@@ -92,6 +96,8 @@ type origin struct {
 	release *api.Release
 	build   *api.Build
 	spec    *api.ServiceSpec
+	// confineTest finds this; "" if the process is not a test.
+	test api.TestMode
 	// addSecrets decrypts this.
 	secret api.ReleaseSecrets
 }
@@ -133,7 +139,8 @@ func asCopy(p *api.Process) bool {
 
 // addSecrets adds what the release keeps encrypted: variables, commands and files.
 func (o *origin) addSecrets(a *api.Assignment) (err error) {
-	if o.secret, err = openRelease(o.v, o.app, o.release, o.spec, o.p.Rehearses() != "", o.open); err != nil {
+	mailless := o.p.Rehearses() != "" || o.test != ""
+	if o.secret, err = openRelease(o.v, o.app, o.release, o.spec, mailless, o.open); err != nil {
 		return err
 	}
 	if o.secret, err = fillPlaceholders(o.v, o.app, o.p, o.secret, o.open); err != nil {

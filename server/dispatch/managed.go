@@ -16,11 +16,11 @@ import (
 // openRelease decrypts the secrets of a release. The environment of a service gets the variables of the resources that
 // AWS holds for it, because their addresses are known only now, and the values that it only refers to.
 func openRelease(
-	v *state.View, a *api.App, r *api.Release, spec *api.ServiceSpec, rehearses bool, open secrets,
+	v *state.View, a *api.App, r *api.Release, spec *api.ServiceSpec, mailless bool, open secrets,
 ) (api.ReleaseSecrets, error) {
 	secret, err := open.Release(r)
-	if rehearses {
-		secret = secret.WithoutMail()
+	if mailless {
+		secret = withoutMail(secret, spec.Name)
 	}
 	held := valuesOf(v, a)
 	if err != nil || r.Managed == nil && held == nil {

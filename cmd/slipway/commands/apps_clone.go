@@ -17,6 +17,8 @@ import (
 
 func (s CLI) cloneCommand() *cobra.Command {
 	name, expires, data, closed := "", "", false, false
+	var variables []string
+	var shareData, sendMail bool
 	c := s.NewCommand(shell.Command{
 		Use: "clone APP --name NEW", Names: shell.AppNames, Short: "Clone an app, for example to review a change",
 		Args: shell.Between(1, 1),
@@ -24,14 +26,22 @@ func (s CLI) cloneCommand() *cobra.Command {
 			"Its databases and volumes are new and empty; --with-data fills them before anything starts. Host\n" +
 			"names stay with the other app, and timers are suspended. With --expires, the rack deletes the clone when\n" +
 			"its time is over. With --closed, it can call no other app of the rack, and no shared resource.\n" +
+			"The command is refused if the clone's settings would lead to the other app's data, such as a shared\n" +
+			"or external database. Give it other values with --env, or allow that with --share-data.\n" +
+			"The clone does not get the app's mail settings, and its outgoing mail ports are closed.\n" +
 			"If you interrupt the command, the rack continues; see: slipway operations",
 		Example: "  slipway apps clone shop --name shop-pr-12 --expires 3d\n" +
-			"  slipway apps clone shop --name shop-test --with-data --closed",
+			"  slipway apps clone shop --name shop-test --with-data --closed\n" +
+			"  slipway apps clone crm --name staging --env MAIN_URL=postgres://db.example.com/staging",
 		Run: func(ctx context.Context, args []string) error {
 			if err := api.CheckName("app", name); err != nil {
 				return shell.Usage("%w; name the clone with --name", err)
 			}
 			at, err := s.appEnd(expires)
+			if err != nil {
+				return err
+			}
+			env, err := namedValues("--env", variables)
 			if err != nil {
 				return err
 			}
@@ -41,13 +51,17 @@ func (s CLI) cloneCommand() *cobra.Command {
 			}
 			return s.clone(ctx, rack, api.CloneRequest{
 				Origin: api.AppName(args[0]), Name: api.AppName(name), Expires: at, Data: data, Confined: closed,
-			})
+				ShareData: shareData, SendMail: sendMail,
+			}, env)
 		},
 	})
 	c.Flags().StringVar(&name, "name", "", "name of the clone")
 	c.Flags().StringVar(&expires, "expires", "", "delete the clone after this time: 3d, 12h (default: never)")
 	c.Flags().BoolVar(&data, "with-data", false, "copy the data of the databases and volumes")
 	c.Flags().BoolVar(&closed, "closed", false, "let the clone call no other app")
+	c.Flags().StringArrayVarP(&variables, "env", "e", nil, "a variable of the clone, NAME=VALUE; NAME= removes it; may be repeated")
+	c.Flags().BoolVar(&shareData, "share-data", false, "let the clone write to the app's shared and external data")
+	c.Flags().BoolVar(&sendMail, "send-mail", false, "let the clone send mail with the app's settings")
 	return c
 }
 
@@ -98,9 +112,9 @@ func (s CLI) appEnd(text string) (time.Time, error) {
 }
 
 // clone lets the rack clone an app, and follows that.
-func (s CLI) clone(ctx context.Context, rack *client.Client, r api.CloneRequest) error {
-	op, err := rack.BeginClone(ctx, r)
-	if client.WithoutOperations(err) {
+func (s CLI) clone(ctx context.Context, rack *client.Client, r api.CloneRequest, env map[string]string) error {
+	op, err := rack.BeginCloneWith(ctx, r, env)
+	if client.WithoutOperations(err) && len(env) == 0 {
 		return s.cloneInSteps(ctx, rack, r)
 	}
 	if err != nil {
@@ -124,7 +138,7 @@ func (s CLI) clone(ctx context.Context, rack *client.Client, r api.CloneRequest)
 		err = s.LongStep("Copying the data", func(line *shell.Activity) (string, error) {
 			err := prepared(line)
 			got = clonedData(ctx, rack, r.Name)
-			return partsLine(&got), err
+			return cmp.Or(partsLine(&got), "nothing to copy"), err
 		})
 	}
 	if err == nil {
@@ -134,7 +148,7 @@ func (s CLI) clone(ctx context.Context, rack *client.Client, r api.CloneRequest)
 		return err
 	}
 	if r.Data {
-		s.noteLeftOut(ctx, rack, r.Origin, &got, "note: the clone does not get the data of")
+		s.noteLeftOut(ctx, rack, r.Origin, &got, "note: no data was copied for")
 	} else {
 		s.NoteVolumes(ctx, rack, r.Origin, "A clone does not get the files in volumes")
 	}

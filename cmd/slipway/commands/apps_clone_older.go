@@ -84,7 +84,7 @@ func (s CLI) fillClone(ctx context.Context, rack *client.Client, origin, app api
 		})
 	}
 	if err == nil {
-		s.noteLeftOut(ctx, rack, origin, &b, "note: the clone does not get the data of")
+		s.noteLeftOut(ctx, rack, origin, &b, "note: no data was copied for")
 		return true, nil
 	}
 	if ctx.Err() != nil || rack.DeleteApp(ctx, app) != nil {

@@ -17,6 +17,7 @@ import (
 
 func (s CLI) testCommand() *cobra.Command {
 	f, release, how := &BuildFlags{}, "", testFlags{timeout: shell.Period(time.Hour)}
+	var variables []string
 	c := s.NewCommand(shell.Command{
 		Use: "test [DIR]", Names: shell.DirectoryNames, Short: "Build a directory and run the tests of its services",
 		Long: "Build a release, and run the test command of each service that has one, in the order of the\n" +
@@ -24,11 +25,16 @@ func (s CLI) testCommand() *cobra.Command {
 			"is not deployed; promote it if all tests pass.\n" +
 			"The tests use new, empty databases and caches, which are deleted afterwards. Hooks that run before\n" +
 			"each deployment (hooks: before-promote) run there first.\n" +
+			"Volumes are empty, and outgoing mail ports are closed. A test is refused if its settings lead to the\n" +
+			"app's data, such as a shared or external database; see --env and --share-data.\n" +
 			"The new release becomes the newest one of the app. Do not promote it if you built it with\n" +
 			"--development, which the Convox CLI adds by itself.",
 		Example: "  slipway test\n  slipway test --development\n  slipway test --release v3 --timeout 10m",
 		Args:    shell.Between(0, 1),
-		Run: func(ctx context.Context, args []string) error {
+		Run: func(ctx context.Context, args []string) (err error) {
+			if how.env, err = namedValues("--env", variables); err != nil {
+				return err
+			}
 			dir := shell.Directory(args)
 			rack, app, err := s.OpenIn(ctx, dir)
 			if err != nil {
@@ -49,14 +55,28 @@ func (s CLI) testCommand() *cobra.Command {
 	f.add(c.Flags())
 	c.Flags().StringVar(&release, "release", "", "test this release instead of building one")
 	c.Flags().VarP(&how.timeout, "timeout", "t", "how long each test may take; a plain number means seconds")
-	c.Flags().BoolVar(&how.live, "live", false, "use the databases of the app; mail still goes to a mailbox")
+	c.Flags().BoolVar(&how.live, "live", false, "use the app's databases and volumes; mail is still not delivered")
+	c.Flags().BoolVar(&how.shareData, "share-data", false, "let the tests write to the app's shared and external data")
+	c.Flags().StringArrayVarP(&variables, "env", "e", nil, "a variable for the tests, NAME=VALUE; may be repeated")
 	return c
 }
 
 // testFlags are the flags for running tests.
 type testFlags struct {
-	timeout shell.Period
-	live    bool // use the resources of the app
+	timeout   shell.Period
+	live      bool // use the resources of the app
+	shareData bool // use those that the rack cannot create for the tests
+	env       map[string]string
+}
+
+func (f testFlags) mode() api.TestMode {
+	switch {
+	case f.live:
+		return api.TestLive
+	case f.shareData:
+		return api.TestShared
+	}
+	return api.TestIsolated
 }
 
 // tested is what --json prints: the services whose tests passed.
@@ -87,32 +107,23 @@ func (s CLI) test(ctx context.Context, rack *client.Client, app api.AppName, rel
 	if !slices.ContainsFunc(m.Services, func(s manifest.Service) bool { return s.Test != "" }) {
 		return fmt.Errorf("release %s: no service has a test; add a command to the manifest: services.NAME.test", r.ID)
 	}
-	own := m
 	if why := m.LeadsToData(); why != "" && !f.live {
 		return api.Errorf(api.CodeConflict, "the tests would reach the real data, because %s; test a clone instead: "+
 			"slipway apps clone %s --name NEW; slipway test --live -a NEW", why, app)
 	}
-	if !f.live || manifest.Mailboxes(r.Manifest, env) != nil {
-		t := &testResources{Shell: s.Shell, rack: rack, app: app, release: release, live: f.live}
-		defer t.attached.Wait()
-		lasting, end := context.WithCancel(ctx)
-		defer end()
-		secret := o // m has no passwords, so that those of the tests are among what differs
-		secret.Passwords = randomPasswords(m)
-		planned, err := manifest.Load(r.Manifest, secret)
-		if err != nil {
-			return err
-		}
-		urls, err := t.start(lasting, planned)
-		if err != nil {
-			return err
-		}
-		o.Env = map[string]string{}
-		maps.Copy(o.Env, env)
-		maps.Copy(o.Env, urls)
-		if own, err = manifest.Load(r.Manifest, o); err != nil {
-			return err
-		}
+	t := &testResources{Shell: s.Shell, rack: rack, app: app, release: release, flags: f}
+	defer t.attached.Wait()
+	lasting, end := context.WithCancel(ctx)
+	defer end()
+	if f.env, err = t.prepare(lasting, r.Manifest, m, o); err != nil {
+		return err
+	}
+	o.Env = map[string]string{}
+	maps.Copy(o.Env, env)
+	maps.Copy(o.Env, f.env)
+	own, err := manifest.Load(r.Manifest, o)
+	if err != nil {
+		return err
 	}
 	doc := tested{Release: r.ID}
 	if doc.Services, err = s.testServices(ctx, rack, app, release, m, own, f); err != nil {
@@ -132,12 +143,15 @@ func optionsFor(resources []api.ResourceInfo, env map[string]string) manifest.Op
 			o.AWS, o.Places[r.Name] = o.AWS || r.AWS != "", r.Place
 		}
 	}
+	o.Running = func(name api.ResourceName) bool {
+		return slices.ContainsFunc(resources, func(r api.ResourceInfo) bool { return r.Name == name && r.HiddenBy != "" })
+	}
 	return o
 }
 
 // testServices runs the tests of the services. own is the manifest m with the URLs of the test resources, and each
-// test gets the variables that differ. If these exist, the hooks that run before a deployment run first, to prepare
-// the new databases.
+// test gets the variables that differ, and those in f.env. The hooks that run before a deployment run first, if
+// they have new databases to prepare.
 func (s CLI) testServices(
 	ctx context.Context, rack *client.Client, app api.AppName, release string, m,
 	own *manifest.Manifest, f testFlags,
@@ -146,8 +160,13 @@ func (s CLI) testServices(
 	for i := range own.Services {
 		service := &own.Services[i]
 		run := client.Run{Service: service.Spec.Name, Release: release, Timeout: time.Duration(f.timeout),
-			Env: changed(m.Services[i].Env, service.Env)}
-		if hook := service.Hooks[api.HookBefore]; len(hook) > 0 && len(run.Env) > 0 && !f.live {
+			Env: maps.Clone(f.env)}
+		maps.Copy(run.Env, changed(m.Services[i].Env, service.Env))
+		run.Env[api.TestVariable] = string(f.mode())
+		prepares := !f.live && slices.ContainsFunc(m.Resources, func(r manifest.Resource) bool {
+			return r.Type != api.TypeMailbox && f.env[r.Variable()] != "" && usesResource(&m.Services[i], r.Name)
+		})
+		if hook := service.Hooks[api.HookBefore]; len(hook) > 0 && prepares {
 			before := run
 			before.Command = hook
 			prepared = append(prepared, testStep{before, string(api.HookBefore), string(api.HookBefore)})

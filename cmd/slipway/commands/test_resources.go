@@ -17,6 +17,7 @@ import (
 	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
 	"slipway/manifest"
+	"slipway/manifest/copies"
 )
 
 // testResources are databases only for the tests of a release. They have a different name and different data than
@@ -26,21 +27,54 @@ type testResources struct {
 	rack     *client.Client
 	app      api.AppName
 	release  string
-	live     bool // only mailboxes are started
+	flags    testFlags
 	attached sync.WaitGroup
 }
 
 // testResourceMax is the maximum lifetime of a test resource.
 const testResourceMax = 24 * time.Hour
 
-// start starts the resources that services with a test link to. It returns their URLs by the name of the variable that
+// prepare starts the resources, and returns the variables that the tests get instead of the app's. m is the manifest
+// that text gives with the options o.
+func (t *testResources) prepare(
+	ctx context.Context, text string, m *manifest.Manifest, o manifest.Options,
+) (map[string]string, error) {
+	o.Passwords = randomPasswords(m) // m has none, so that those of the tests are among what differs
+	planned, err := manifest.Load(text, o)
+	if err != nil {
+		return nil, err
+	}
+	env, err := t.start(ctx, planned)
+	if err != nil {
+		return nil, err
+	}
+	mail := copies.Mail{Inside: true, Mailboxes: map[string]string{}}
+	for _, r := range m.Resources {
+		if at := env[r.Variable()]; at != "" && r.Type == api.TypeMailbox {
+			mail.Mailboxes[r.Variable()] = at
+		}
+	}
+	maps.Copy(env, mail.Redirect(text, o.Env))
+	maps.Copy(env, copies.WithholdKeys(o.Env))
+	maps.Copy(env, t.flags.env)
+	return env, nil
+}
+
+// start starts the resources that the tests and their hooks use. It returns their URLs by the name of the variable that
 // holds them. The resources run until ctx ends; t.attached waits until they have been stopped.
 func (t *testResources) start(ctx context.Context, m *manifest.Manifest) (map[string]string, error) {
 	urls := map[string]string{}
 	for i := range m.Resources {
 		r := &m.Resources[i]
 		switch {
-		case r.Type != api.TypeMailbox && (t.live || !usedByTests(m, r.Name)):
+		case t.flags.env[r.Variable()] != "":
+		case t.flags.live && (r.Type != api.TypeMailbox || !r.Given):
+		case r.Type != api.TypeMailbox && !usedByTests(m, r.Name):
+		case r.Service == nil && r.Drain == nil && (r.Given || r.Managed != "") && !t.flags.shareData:
+			return nil, api.Errorf(api.CodeConflict, "the tests would write to the app's resource %s, which the rack cannot "+
+				"create for them; give them another one with --env %s=URL, or let them use it with --share-data",
+				r.Name, r.Variable())
+		case r.Service == nil && r.As != "": // a file system in the rack is a volume, and tests get empty ones
 		case r.Service == nil:
 			fmt.Fprintf(t.Err, "WARNING: the tests use the same resource %s as the app, because the rack does not run it\n",
 				r.Name)
@@ -55,16 +89,32 @@ func (t *testResources) start(ctx context.Context, m *manifest.Manifest) (map[st
 	return urls, nil
 }
 
-// usedByTests reports whether a service with a test links to the resource.
+// usedByTests reports whether a resource is used by a test, or by a hook that prepares a database for a test.
 func usedByTests(m *manifest.Manifest, name api.ResourceName) bool {
-	return slices.ContainsFunc(m.Services, func(s manifest.Service) bool {
-		return s.Test != "" && slices.ContainsFunc(s.Links, func(l manifest.Link) bool { return l.Resource == name })
+	tested := func(r api.ResourceName) bool {
+		return slices.ContainsFunc(m.Services, func(s manifest.Service) bool { return s.Test != "" && usesResource(&s, r) })
+	}
+	return tested(name) || slices.ContainsFunc(m.Services, func(s manifest.Service) bool {
+		return len(s.Hooks[api.HookBefore]) > 0 && usesResource(&s, name) &&
+			slices.ContainsFunc(m.Resources, func(r manifest.Resource) bool {
+				return r.Type != api.TypeMailbox && usesResource(&s, r.Name) && tested(r.Name)
+			})
 	})
+}
+
+// usesResource reports whether a service links to a resource, or has the resource's host in a variable.
+func usesResource(s *manifest.Service, name api.ResourceName) bool {
+	for _, value := range s.Env {
+		if value == string(name.Service()) || strings.Contains(value, string(name.Service())+":") {
+			return true
+		}
+	}
+	return slices.ContainsFunc(s.Links, func(l manifest.Link) bool { return l.Resource == name })
 }
 
 // startOne starts a resource, waits until it accepts connections and returns its URL.
 func (t *testResources) startOne(ctx context.Context, r *manifest.Resource) (string, error) {
-	env := map[string]string{"SLIPWAY_TEST": "true"} // never empty, so that p.Variables is set
+	env := map[string]string{api.TestVariable: string(api.TestIsolated)} // never empty, so that p.Variables is set
 	maps.Copy(env, r.Service.Env)
 	if r.Type == api.TypeBucket {
 		env[manifest.BucketNameVariable] = api.PlainBucketName
