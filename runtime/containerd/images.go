@@ -63,7 +63,9 @@ func (e *Engine) fetch(ctx context.Context, ref string) error {
 		_, err = puller.Pull(ctx, ref, client.WithPullUnpack, client.WithPullSnapshotter(snapshotter),
 			client.WithResolver(resolver),
 			client.WithUnpackOpts([]client.UnpackOpt{client.WithUnpackDuplicationSuppressor(&e.unpacking)}),
-			client.WithImageHandlerWrapper(func(h images.Handler) images.Handler { return registryOnly(skipLayers(h)) }))
+			client.WithImageHandlerWrapper(func(h images.Handler) images.Handler {
+				return registryOnly(skipLayers(e.forgetLost(h)))
+			}))
 		if err == nil {
 			return nil
 		}
@@ -87,6 +89,31 @@ func (e *Engine) dropPartial(ctx context.Context, spoilt error) error {
 		}
 	}
 	return err
+}
+
+// forgetLost deletes the daemon's record of a manifest or a configuration whose file is missing, so that it is fetched
+// again. containerd 1.6 does not sync the directory of these files, and a power cut can leave just the record.
+func (e *Engine) forgetLost(next images.Handler) images.Handler {
+	store := e.client.ContentStore()
+	return images.HandlerFunc(func(ctx context.Context, desc ocispec.Descriptor) ([]ocispec.Descriptor, error) {
+		if isLost(ctx, store, desc) {
+			if err := ignoreNotFound(store.Delete(ctx, desc.Digest)); err != nil {
+				return nil, err
+			}
+		}
+		return next.Handle(ctx, desc)
+	})
+}
+
+// isLost reports whether the daemon has a record of some content, but not its file.
+func isLost(ctx context.Context, store content.Store, desc ocispec.Descriptor) bool {
+	r, err := store.ReaderAt(ctx, desc) // this reads only the record
+	if err != nil {
+		return false
+	}
+	defer r.Close()
+	_, err = r.ReadAt(make([]byte, 1), 0)
+	return errdefs.IsNotFound(err)
 }
 
 // registryOnly fetches layers only from the registry. A manifest can name other URLs for its layers, so the author of

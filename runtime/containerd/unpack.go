@@ -62,7 +62,8 @@ type streamer struct {
 	from remotes.Fetcher
 }
 
-// Apply implements diff.Applier. If it fails, Pull removes the snapshot, so no container sees unverified files.
+// Apply implements diff.Applier. If it fails, Pull removes the snapshot, so no container sees unverified files. If it
+// succeeds, the files are on disk.
 func (s streamer) Apply(
 	ctx context.Context, layer ocispec.Descriptor, mounts []mount.Mount, opts ...diff.ApplyOpt,
 ) (unpacked ocispec.Descriptor, err error) {
@@ -75,7 +76,7 @@ func (s streamer) Apply(
 	}
 	defer body.Close()
 	d := &download{layer: layer, body: body, sum: layer.Digest.Verifier()}
-	err = withUmask(func() (err error) {
+	write := func() (err error) {
 		if w, ok := openLayer(mounts); ok {
 			defer w.close()
 			unpacked, err = w.apply(ctx, layer.MediaType, d)
@@ -83,7 +84,8 @@ func (s streamer) Apply(
 		}
 		unpacked, err = apply.NewFileSystemApplier(d).Apply(ctx, layer, mounts, opts...)
 		return err
-	})
+	}
+	err = writeDurably(mounts, func() error { return withUmask(write) })
 	// A broken transfer looks like a damaged archive, but another try can succeed. So its error comes first.
 	if broken := d.finish(); broken != nil {
 		return ocispec.Descriptor{}, broken
