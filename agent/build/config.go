@@ -188,6 +188,9 @@ func (c *Config) keyDir() string    { return filepath.Join(c.Root, "contexts") }
 func (c *Config) tempDir() string   { return filepath.Join(c.Root, "tmp") }
 func (c *Config) socket() string    { return filepath.Join(c.Root, "builder.sock") }
 
+// unsyncedFile is the marker of cacheGuard.
+func (c *Config) unsyncedFile() string { return filepath.Join(c.Root, "unsynced") }
+
 func (c *Config) makeDirs() error {
 	// Sources of builds that a crash interrupted are useless.
 	if err := os.RemoveAll(c.sourceDir()); err != nil {

@@ -8,7 +8,7 @@
 // it and stops it after a while without builds, because an idle engine uses memory. The child is the first process of
 // its own pid, mount and network namespaces and dies with the agent. So after a kill -9 of either, the kernel ends
 // every step and removes every mount, network and runc state. Two things remain: the cache, which the next child
-// opens, and empty cgroups, which the next start removes.
+// opens unless cacheGuard discards it, and empty cgroups, which the next start removes.
 //
 // # What a build may reach
 //

@@ -189,8 +189,9 @@ func (b *Builder) Run(ctx context.Context) error {
 
 	defer b.rack.CloseIdleConnections()
 
-	s := &supervision{builder: b, idle: time.NewTimer(b.config.Idle)}
+	s := &supervision{builder: b, idle: time.NewTimer(b.config.Idle), cache: newCacheGuard(&b.config)}
 	defer s.idle.Stop()
+	defer s.syncCache()
 	defer func() {
 		if s.child != nil {
 			s.child.stop(stopMax)
@@ -207,6 +208,8 @@ func (b *Builder) Run(ctx context.Context) error {
 		case <-s.ended():
 			b.config.Logger.Warn("build engine ended", "err", s.child.err, "stderr", s.child.stderr.String())
 			s.drop()
+		case <-s.syncDue:
+			s.syncCache()
 		case <-s.idle.C:
 			if s.child != nil && s.users == 0 {
 				s.child.stop(stopMax)
@@ -223,9 +226,32 @@ type supervision struct {
 	child   *child // nil while none runs
 	users   int    // builds that use child
 	idle    *time.Timer
+	cache   *cacheGuard
+	syncDue <-chan time.Time // nil while a build runs
+}
+
+// openCache prepares the cache for a build.
+func (s *supervision) openCache() error {
+	s.syncDue = nil
+	if s.child == nil && s.cache.suspect {
+		if err := s.cache.discard(); err != nil {
+			return err
+		}
+		s.builder.config.Logger.Warn("build cache discarded, because it was not synced after the last build")
+	}
+	return s.cache.mark()
+}
+
+func (s *supervision) syncCache() {
+	if err := s.cache.sync(); err != nil {
+		s.builder.config.Logger.Warn("build cache not synced", "err", err)
+	}
 }
 
 func (s *supervision) acquire(ctx context.Context) acquired {
+	if err := s.openCache(); err != nil {
+		return acquired{err: api.Errorf(api.CodeUnavailable, "builder: %w", err)}
+	}
 	if s.child == nil {
 		started := time.Now()
 		ch, err := startChild(ctx, s.builder.config)
@@ -250,6 +276,7 @@ func (s *supervision) release(l *lease) {
 	}
 	if s.users--; s.users == 0 {
 		s.idle.Reset(s.builder.config.Idle)
+		s.syncDue = time.After(syncAfter)
 	}
 }
 
@@ -265,6 +292,7 @@ func (s *supervision) drop() {
 	_ = s.child.client.Close()
 	_ = s.child.stdin.Close()
 	s.child, s.users = nil, 0
+	s.syncDue = time.After(syncAfter)
 	s.builder.awake.Store(false)
 }
 
