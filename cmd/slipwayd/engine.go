@@ -42,8 +42,10 @@ func openEngine(ctx context.Context, p paths, f agentFlags, identity string, log
 	if err != nil {
 		return nodeEngine{}, err
 	}
-	profile, err := containerd.LoadAppArmor()
-	if err != nil {
+	profile, err := containerd.LoadAppArmor(ctx)
+	if err != nil && profile != "" {
+		log.Warn("containers keep the AppArmor profile that was loaded before", "err", err)
+	} else if err != nil {
 		log.Warn("containers get no profile of AppArmor", "err", err)
 	}
 	engine, err := containerd.New(ctx, containerd.Config{

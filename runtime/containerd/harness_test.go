@@ -98,6 +98,9 @@ disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.snapshotter.v1.b
 	return m
 }
 
+// programsVariable names a directory with the programs of built, in a virtual machine that has no compiler.
+const programsVariable = "SLIPWAY_GUEST_PROGRAMS"
+
 // built returns the programs that every machine has a copy of, by their names. They are built once.
 var built = sync.OnceValues(func() (map[string][]byte, error) {
 	dir, err := os.MkdirTemp("", "slwrt-programs")
@@ -110,7 +113,9 @@ var built = sync.OnceValues(func() (map[string][]byte, error) {
 		file := filepath.Join(dir, name)
 		cmd := exec.Command("go", "build", "-o", file, pkg)
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-		if said, err := cmd.CombinedOutput(); err != nil {
+		if given := os.Getenv(programsVariable); given != "" {
+			file = filepath.Join(given, name)
+		} else if said, err := cmd.CombinedOutput(); err != nil {
 			return nil, fmt.Errorf("build %s: %w\n%s", pkg, err, said)
 		}
 		if out[name], err = os.ReadFile(file); err != nil {
