@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"regexp"
-	"strings"
 	"time"
 
 	"slipway/api"
@@ -20,8 +18,8 @@ const (
 	againAfter = time.Second
 )
 
-// Outlast calls build, and again if it has failed because a server of the rack went away. The steps that have ended
-// are then in the cache.
+// Outlast calls build, and again if it has failed because a server of the rack went away or a download was
+// interrupted. The steps that have ended are then in the cache.
 func Outlast(
 	ctx context.Context, job Job, build func(context.Context, Job) (map[api.ServiceName]api.Image, error),
 ) (map[api.ServiceName]api.Image, error) {
@@ -34,10 +32,17 @@ func Outlast(
 	for try := 1; ; try++ {
 		source.broken = false
 		images, err := build(ctx, job)
-		if err == nil || try == triesMax || ctx.Err() != nil || !source.broken && !registryLost(err) {
+		if err == nil || try == triesMax || ctx.Err() != nil {
 			return images, err
 		}
-		job.Log("stderr", fmt.Sprintf("warning: a server of the rack went away, so the build begins again: %v", err))
+		why := interruption(err)
+		if source.broken {
+			why = serverWentAway
+		}
+		if why == "" {
+			return images, err
+		}
+		job.Log("stderr", fmt.Sprintf("warning: %s, so the build begins again: %v", why, err))
 		select {
 		case <-ctx.Done():
 			return nil, err
@@ -46,16 +51,17 @@ func Outlast(
 	}
 }
 
-// lostText matches a request to the rack's registry that got no answer, whose URL net/http has quoted, a push
-// that went on at a server which does not know its beginning, and a new image that only the lost server has.
-var lostText = regexp.MustCompile(`"https://` + regexp.QuoteMeta(api.RackHost) +
-	`/v2/|failed to push .*blob (upload )?unknown|BLOB_UPLOAD_UNKNOWN|read manifest .*MANIFEST_UNKNOWN`)
+const serverWentAway = "a server of the rack went away"
 
-// registryLost reports whether a build has lost the server whose registry it used. The engine sends only the text of
-// an error. The lines after the first are the output of a step.
-func registryLost(err error) bool {
-	first, _, _ := strings.Cut(err.Error(), "\n")
-	return lostText.MatchString(first)
+// interruption describes what has interrupted a build that is worth another try. It returns "" for all other errors.
+func interruption(err error) string {
+	switch {
+	case errors.Is(err, errDownloadCut):
+		return "the connection to an image's registry broke"
+	case isServerLost(err):
+		return serverWentAway
+	}
+	return ""
 }
 
 // sourceWatch notes whether the transfer of a source has broken.

@@ -12,23 +12,28 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/moby/buildkit/util/grpcerrors"
+
 	"slipway/api"
 	"slipway/e2e/virtual"
 )
 
 func TestABuildOutlastsAServer(t *testing.T) {
-	lost := errors.New(`failed to push: Put "https://` + api.RackHost + `/v2/shop/blobs/uploads/1": EOF`)
+	text := errors.New(`failed to push: Put "https://` + api.RackHost + `/v2/shop/blobs/uploads/1": EOF`)
+	lost := lostServerError{text}
+	fromEngine := grpcerrors.FromGRPC(grpcerrors.ToGRPC(t.Context(), lost))
 	for name, c := range map[string]struct {
 		source, build error
 		times, tries  int
 	}{
-		"the source breaks":     {source: api.Errorf(api.CodeUnavailable, "broke"), times: 2, tries: 3},
-		"the source is missing": {source: api.Errorf(api.CodeNotFound, "none"), times: 9, tries: 1},
-		"a push breaks":         {build: lost, times: 1, tries: 2},
-		"a push changes server": {build: errors.New("failed to push x: unknown: blob upload unknown"), times: 1, tries: 2},
-		"the image is lost":     {build: errors.New("read manifest x: GET y: MANIFEST_UNKNOWN"), times: 1, tries: 2},
-		"no server comes back":  {build: lost, times: 9, tries: triesMax},
-		"a step says the same":  {build: errors.New("RUN ended with exit code 1\n  " + lost.Error()), times: 9, tries: 1},
+		"the source breaks":         {source: api.Errorf(api.CodeUnavailable, "broke"), times: 2, tries: 3},
+		"the source is missing":     {source: api.Errorf(api.CodeNotFound, "none"), times: 9, tries: 1},
+		"a push breaks":             {build: lost, times: 1, tries: 2},
+		"the engine's push breaks":  {build: api.Errorf(api.CodeInvalid, "build: %w", fromEngine), times: 1, tries: 2},
+		"a download breaks":         {build: errDownloadCut, times: 1, tries: 2},
+		"only the text is the same": {build: text, times: 9, tries: 1},
+		"no server comes back":      {build: lost, times: 9, tries: triesMax},
+		"a step says the same":      {build: errors.New("RUN ended with exit code 1\n  " + lost.Error()), times: 9, tries: 1},
 	} {
 		virtual.Test(t, func(t *testing.T) {
 			tries := 0

@@ -43,6 +43,7 @@ func New(config Config) (*Builder, error) {
 	if err != nil {
 		return nil, err
 	}
+	rack.Transport = serverWatch{next: rack.Transport}
 	return &Builder{config: config, acquires: make(chan acquire), releases: make(chan *lease), rack: rack,
 		contexts: &contextKeys{dir: config.keyDir()}}, nil
 }

@@ -120,6 +120,7 @@ func childHosts(c childConfig, host stepnet.HostNet, outside stepnet.Egress) (do
 	if err != nil {
 		return nil, err
 	}
+	rack.Transport = serverWatch{next: rack.Transport, allBlobs: true}
 	upstream := &http.Client{Transport: &http.Transport{
 		Proxy:                 outside.ProxyFunc(),
 		ForceAttemptHTTP2:     true,

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"regexp"
 	goruntime "runtime"
 	"strings"
 	"time"
@@ -37,6 +36,9 @@ func (b *Builder) mirror(ctx context.Context, job *Job, image string) (api.Image
 	out, err := copyImage(ctx, job, image, b.rack.Transport, externalTransport{upstream, job.Build.Registries})
 	if err != nil {
 		err = mirrorError(ctx, what, err)
+		if interruption(err) != "" {
+			return out, err // Outlast tries again
+		}
 		if api.CodeOf(err) != api.CodeUnavailable || job.Build.Options.Update != "" { // which must not seem to find nothing
 			return out, err
 		}
@@ -58,12 +60,17 @@ func (b *Builder) mirror(ctx context.Context, job *Job, image string) (api.Image
 func copyImage(
 	ctx context.Context, job *Job, image string, rack http.RoundTripper, upstream externalTransport,
 ) (api.Image, error) {
+	answers := &checkedAnswers{next: upstream.RoundTripper}
+	upstream.RoundTripper = answers
 	sources, err := mirrorSources(job.App, image, rack, upstream)
 	if err != nil {
 		return api.Image{}, err
 	}
 	found, err := pullFirst(ctx, sources, job.Build.Platforms)
 	if err != nil {
+		return api.Image{}, err
+	}
+	if err := answers.expect(found.images); err != nil {
 		return api.Image{}, err
 	}
 	out, err := store(ctx, job.App, found, rack)
@@ -120,21 +127,6 @@ func upstreamTransport(e stepnet.Egress) *http.Transport {
 // answerMax is how long a registry may take to answer.
 const answerMax = time.Minute
 
-// boundedAnswers limits the size of a registry's answers, except for blobs: manifests and tokens are read into memory.
-type boundedAnswers struct{ next http.RoundTripper }
-
-// documentMax is more than the size of any real manifest or configuration, in bytes.
-const documentMax = 8 << 20
-
-// RoundTrip implements http.RoundTripper.
-func (b boundedAnswers) RoundTrip(req *http.Request) (*http.Response, error) {
-	resp, err := b.next.RoundTrip(req)
-	if err == nil && !strings.Contains(req.URL.Path, "/blobs/") {
-		resp.Body = http.MaxBytesReader(nil, resp.Body, documentMax)
-	}
-	return resp, err
-}
-
 // checkManifest refuses ambiguous manifests, and those that would need too much memory.
 func checkManifest(image v1.Image) error {
 	raw, err := image.RawManifest()
@@ -189,7 +181,7 @@ func mirrorSources(
 	if own {
 		return []mirrorSource{{ref: inRack, transport: rack, auth: authn.Anonymous}}, nil
 	}
-	origin := mirrorSource{ref: ref, transport: boundedAnswers{upstream}}
+	origin := mirrorSource{ref: ref, transport: upstream}
 	origin.login, origin.auth = upstream.login(ref.Context().RegistryStr())
 	if strings.Contains(repository, "/") {
 		return []mirrorSource{{ref: inRack, transport: rack, auth: authn.Anonymous}, origin}, nil
@@ -198,14 +190,16 @@ func mirrorSources(
 }
 
 // pullFirst returns the image from the first source that has it. If none has, the error is that of the last source,
-// the image's own registry.
+// the image's own registry, unless the rack's registry could not be asked.
 func pullFirst(ctx context.Context, sources []mirrorSource, platforms []string) (*pulled, error) {
 	var last error
 	for _, s := range sources {
-		d, err := remote.Get(s.ref, remote.WithContext(ctx), remote.WithTransport(s.transport), remote.WithAuth(s.auth),
-			remote.WithPlatform(v1.Platform{OS: "linux", Architecture: goruntime.GOARCH}))
+		d, err := remote.Get(s.ref, remote.WithContext(ctx), remote.WithTransport(s.transport), remote.WithAuth(s.auth))
 		if err == nil {
 			return selectPlatforms(d, platforms)
+		}
+		if isServerLost(last) {
+			return nil, last
 		}
 		err = explainLogin(s.login, err)
 		if last != nil {
@@ -216,12 +210,13 @@ func pullFirst(ctx context.Context, sources []mirrorSource, platforms []string) 
 	return nil, last
 }
 
-var corruptText = regexp.MustCompile(`error verifying|does not match expected size|unexpected EOF`)
-
 // mirrorError distinguishes an image that does not exist from one that cannot be reached now.
 func mirrorError(ctx context.Context, what string, err error) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("%s: cancelled: %w", what, context.Cause(ctx))
+	}
+	if interruption(err) != "" {
+		return api.Errorf(api.CodeUnavailable, "%s could not be copied; run the build again: %w", what, err)
 	}
 	if e, ok := errors.AsType[*api.Error](err); ok {
 		return api.Errorf(e.Code, "%s: %w", what, err)
@@ -237,10 +232,10 @@ func mirrorError(ctx context.Context, what string, err error) error {
 			return api.Errorf(api.CodeExhausted, "%s: %w", what, err)
 		}
 	}
-	if strings.Contains(err.Error(), "no child with platform") || strings.Contains(err.Error(), "unsupported MediaType") {
+	if errors.Is(err, errNoPlatform) || errors.Is(err, remote.ErrSchema1) {
 		return api.Errorf(api.CodeInvalid, "%s cannot run on linux/%s: %w", what, goruntime.GOARCH, err)
 	}
-	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge || corruptText.MatchString(err.Error()) {
+	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge || errors.Is(err, errWrongContent) {
 		return api.Errorf(api.CodeInvalid, "%s is broken: its registry does not deliver what it promises: %w", what, err)
 	}
 	return api.Errorf(api.CodeUnavailable, "%s: the rack's registry does not have it, and its own cannot be reached: %w",

@@ -1,8 +1,12 @@
 package build
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
+	goruntime "runtime"
 	"slices"
 	"strings"
 
@@ -10,6 +14,7 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
+	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
 
 	"slipway/api"
 )
@@ -20,25 +25,58 @@ type pulled struct {
 	tagged    remote.Taggable // image or list
 	image     v1.Image
 	list      v1.ImageIndex // nil for one platform
+	images    []v1.Image    // image, or all in list
 	platforms []string
 }
 
 // selectPlatforms selects the platforms of an image that the rack has nodes for, or else that of this machine.
 func selectPlatforms(d *remote.Descriptor, platforms []string) (*pulled, error) {
-	if d.MediaType.IsIndex() && len(platforms) > 1 {
-		list, err := d.ImageIndex()
+	if !d.MediaType.IsIndex() {
+		image, err := d.Image()
 		if err != nil {
 			return nil, err
 		}
+		return singleImage(image)
+	}
+	list, err := d.ImageIndex()
+	if err != nil {
+		return nil, err
+	}
+	if len(platforms) > 1 {
 		if p, err := selectFromList(list, platforms); p != nil || err != nil {
 			return p, err
 		}
 	}
-	image, err := d.Image()
+	image, err := nativeImage(list)
 	if err != nil {
 		return nil, err
 	}
 	return singleImage(image)
+}
+
+var errNoPlatform = errors.New("it is only published for other platforms")
+
+// nativeImage returns the first image in a list that is for this machine. An entry without a platform is for amd64.
+func nativeImage(list v1.ImageIndex) (v1.Image, error) {
+	all, err := list.IndexManifest()
+	if err != nil {
+		return nil, err
+	}
+	for _, d := range all.Manifests {
+		platform := cmp.Or(d.Platform, &v1.Platform{OS: "linux", Architecture: "amd64"})
+		if platform.OS != "linux" || platform.Architecture != goruntime.GOARCH {
+			continue
+		}
+		if !d.MediaType.IsIndex() {
+			return list.Image(d.Digest)
+		}
+		nested, err := list.ImageIndex(d.Digest)
+		if err != nil {
+			return nil, err
+		}
+		return nativeImage(nested)
+	}
+	return nil, errNoPlatform
 }
 
 // selectFromList selects the images for the platforms from a list; nil if it has none.
@@ -63,6 +101,7 @@ func selectFromList(list v1.ImageIndex, platforms []string) (*pulled, error) {
 		if err := checkManifest(image); err != nil {
 			return nil, err
 		}
+		p.images = append(p.images, image)
 		if name := d.Platform.OS + "/" + d.Platform.Architecture; !slices.Contains(p.platforms, name) {
 			p.image, p.platforms = image, append(p.platforms, name)
 		}
@@ -82,7 +121,7 @@ func singleImage(image v1.Image) (*pulled, error) {
 	if err := checkManifest(image); err != nil {
 		return nil, err
 	}
-	p := &pulled{tagged: image, image: image}
+	p := &pulled{tagged: image, image: image, images: []v1.Image{image}}
 	if name := platformOf(image); name != "" {
 		p.platforms = []string{name}
 	}
@@ -128,6 +167,9 @@ func (b *Builder) describe(ctx context.Context, image api.Image) (api.Image, err
 		return image, err
 	}
 	found, err := remote.Image(ref, remote.WithContext(ctx), remote.WithTransport(b.rack.Transport))
+	if t, ok := errors.AsType[*transport.Error](err); ok && t.StatusCode == http.StatusNotFound {
+		err = lostServerError{err} // only the server that took the push has the image
+	}
 	if err != nil {
 		return image, fmt.Errorf("read manifest %s: %w", image.Ref(), err)
 	}

@@ -60,11 +60,11 @@ type rack struct {
 	target images.Target
 	ca     []byte
 	root   string
-	serves *atomic.Pointer[registry.Registry]
+	serves *atomic.Pointer[http.Handler]
 }
 
 // switchTo makes another registry answer in place of the rack's.
-func (r *rack) switchTo(other *registry.Registry) { r.serves.Store(other) }
+func (r *rack) switchTo(other http.Handler) { r.serves.Store(&other) }
 
 // newRegistry returns a registry that accepts only one user.
 func newRegistry(t *testing.T, root string) *registry.Registry {
@@ -90,9 +90,9 @@ func newRack(t *testing.T) *rack {
 	reg := newRegistry(t, root)
 	cert, ca := certificate(t)
 	mux := http.NewServeMux()
-	serves := &atomic.Pointer[registry.Registry]{}
-	serves.Store(reg)
-	mux.HandleFunc("/v2/", func(w http.ResponseWriter, req *http.Request) { serves.Load().ServeHTTP(w, req) })
+	serves := &atomic.Pointer[http.Handler]{}
+	serves.Store(new(http.Handler(reg)))
+	mux.HandleFunc("/v2/", func(w http.ResponseWriter, req *http.Request) { (*serves.Load()).ServeHTTP(w, req) })
 	server := httptest.NewUnstartedServer(mux)
 	server.TLS = &tls.Config{Certificates: []tls.Certificate{cert}}
 	server.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
