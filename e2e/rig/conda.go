@@ -40,6 +40,7 @@ func (r *Test) MySQLImage(version string) {
 	r.T.Helper()
 	r.CondaImage("mariadb", "mysql", version, map[string]string{
 		"usr/local/bin/docker-entrypoint.sh": mysqlEntry, "usr/bin/.wh.mariadb": "", "usr/bin/.wh.mariadb-dump": "",
+		"etc/mysql/.wh.my.cnf": "",
 	}, "mysql-server", "mysql-client")
 }
 

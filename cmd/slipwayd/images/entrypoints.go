@@ -74,14 +74,10 @@ fi
 exec postgres -c listen_addresses='*' "$@"
 `
 
-// mariadbConfig is what the configuration of the official image changes.
-const mariadbConfig = `[client-server]
-socket = /run/mysqld/mysqld.sock
-
-[mariadbd]
-datadir = /var/lib/mysql
-character-set-server = utf8mb4
-collation-server = utf8mb4_general_ci
+// mariadbConfig is what a container changes in the configuration of the packages. As in the official image, the rest
+// of it stays in force, such as pid-file, after which the server names its logs.
+const mariadbConfig = `[mariadbd]
+bind-address = *
 skip-name-resolve
 host-cache-size = 0
 `

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -24,9 +25,11 @@ type service struct {
 	entry    string // a script for busybox sh
 	user     string
 	uid      int
-	path     string // of its programs, before the usual PATH
-	version  string // the variable that has it
-	locale   bool   // it has en_US.utf8
+	path     string            // of its programs, before the usual PATH
+	version  string            // the variable that has it
+	locale   bool              // it has en_US.utf8
+	etc      string            // the directory of its packages' configuration, if the image keeps it
+	files    map[string]string // more files, by their paths
 	config   v1.Config
 }
 
@@ -44,6 +47,10 @@ var services = map[string]service{
 	},
 	"mariadb": {
 		packages: []string{"mariadb-server"}, entry: mariadbEntry, user: "mysql", uid: 999, version: "MARIADB_VERSION",
+		etc: "etc/mysql/", files: map[string]string{
+			"etc/mysql/my.cnf":                          "!include /etc/mysql/mariadb.cnf\n",
+			"etc/mysql/mariadb.conf.d/51-container.cnf": mariadbConfig,
+		},
 		config: v1.Config{Cmd: []string{"mariadbd"}, Volumes: set("/var/lib/mysql"), ExposedPorts: set("3306/tcp")},
 	},
 	"memcached": {
@@ -86,7 +93,7 @@ func Service(name, cacheDir string) (img v1.Image, version string, err error) {
 					s.user, s.uid, s.uid)),
 			addText(t, "etc/group", fmt.Sprintf("root:x:0:\n%s:x:%d:\nnobody:x:65534:\n", s.user, s.uid)),
 			addScript(t, "usr/local/bin/docker-entrypoint.sh", s.entry), addDir(t, "docker-entrypoint-initdb.d", 0o755),
-			addDir(t, "etc/mysql", 0o755), addText(t, "etc/mysql/my.cnf", mariadbConfig),
+			addTexts(t, s.files),
 		)
 	})
 	if err != nil {
@@ -99,6 +106,16 @@ func Service(name, cacheDir string) (img v1.Image, version string, err error) {
 	return img, version, err
 }
 
+// addTexts adds files in the order of their paths.
+func addTexts(t *tar.Writer, files map[string]string) error {
+	for _, path := range slices.Sorted(maps.Keys(files)) {
+		if err := addText(t, path, files[path]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // listsDir has the package lists. Its time changes when there are new ones.
 const listsDir = "/var/lib/apt/lists"
 
@@ -108,6 +125,9 @@ func packagesLayer(name, cacheDir string) (l v1.Layer, version string, err error
 	start, end := name+"-", "-"+goruntime.GOARCH
 	if services[name].locale {
 		end += "-en_US"
+	}
+	if services[name].etc != "" {
+		end += "-etc"
 	}
 	kept, _ := filepath.Glob(filepath.Join(cacheDir, start+"*"+end+layerEnd)) // the pattern is well formed
 	for _, path := range kept {
@@ -128,7 +148,7 @@ func packagesLayer(name, cacheDir string) (l v1.Layer, version string, err error
 	}
 	key := start + version + end
 	l, err = cachedLayer(cacheDir, key, func(t *tar.Writer) error {
-		if err := addPackages(t, debs); err != nil || !services[name].locale {
+		if err := addPackages(t, debs, services[name].etc); err != nil || !services[name].locale {
 			return err
 		}
 		return addLocale(t, debs)
@@ -214,8 +234,8 @@ func hasAnyPrefix(s string, with []string) bool {
 	return slices.ContainsFunc(with, func(one string) bool { return strings.HasPrefix(s, one) })
 }
 
-// addPackages adds the files of packages, each file once.
-func addPackages(t *tar.Writer, debs []string) error {
+// addPackages adds the files of packages, each file once. Of /etc, it adds only the directory etc, which may be "".
+func addPackages(t *tar.Writer, debs []string, etc string) error {
 	seen := map[string]bool{}
 	for _, deb := range debs {
 		if hasAnyPrefix(filepath.Base(deb), unneededPackages) {
@@ -229,14 +249,14 @@ func addPackages(t *tar.Writer, debs []string) error {
 		if err := cmd.Start(); err != nil {
 			return err
 		}
-		if err := errors.Join(addTar(t, tar.NewReader(out), seen), cmd.Wait()); err != nil {
+		if err := errors.Join(addTar(t, tar.NewReader(out), seen, etc), cmd.Wait()); err != nil {
 			return fmt.Errorf("unpack %s: %w", filepath.Base(deb), err)
 		}
 	}
 	return nil
 }
 
-func addTar(t *tar.Writer, from *tar.Reader, seen map[string]bool) error {
+func addTar(t *tar.Writer, from *tar.Reader, seen map[string]bool, etc string) error {
 	for {
 		h, err := from.Next()
 		if errors.Is(err, io.EOF) {
@@ -246,7 +266,8 @@ func addTar(t *tar.Writer, from *tar.Reader, seen map[string]bool) error {
 			return err
 		}
 		name := strings.Trim(strings.TrimPrefix(h.Name, "./"), "/")
-		if name == "" || seen[name] || hasAnyPrefix(name+"/", unneededFiles) {
+		kept := etc != "" && strings.HasPrefix(name+"/", etc)
+		if name == "" || seen[name] || !kept && hasAnyPrefix(name+"/", unneededFiles) {
 			continue
 		}
 		seen[name] = true
