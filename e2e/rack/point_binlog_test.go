@@ -58,6 +58,26 @@ func TestADroppedTableOfMariaDBIsBackFromOneSecondBefore(t *testing.T) {
 	w.Must("apps", "delete", w.app, "--yes")
 }
 
+// TestAnIdleMariaDBIsProvedAndRestored: no app writes to the database, so its proof has only the marker to replay.
+func TestAnIdleMariaDBIsProvedAndRestored(t *testing.T) {
+	need.Long(t)
+	r := start(t)
+	r.BaseImages("mariadb")
+	r.mustDeployText("idle",
+		"resources: {database: {type: mariadb, image: mariadb, options: {settings: pid_file=/run/mysqld/mysqld.pid}}}")
+	ask := func(statement string) string {
+		return r.Must("exec", "resource-database", "-a", "idle", "--", "sh", "-c",
+			`MYSQL_PWD=$MARIADB_ROOT_PASSWORD mariadb -uroot -NBe "$0" app`, statement)
+	}
+	a := withArchive{rack: r, app: "idle"}
+	a.awaitWindows(1)
+	contains(t, "a base backup", r.Must("resources", "backup", "database", "--base", "-a", "idle"), "proved")
+	ask("CREATE TABLE orders AS SELECT 'first order' AS note; DO SLEEP(2)")
+	a.restore("--latest")
+	contains(t, "the table", ask("SELECT note FROM orders"), "first order")
+	r.Must("apps", "delete", "idle", "--yes")
+}
+
 func TestADroppedTableOfMySQLIsBackFromOneSecondBefore(t *testing.T) {
 	need.Long(t)
 	r := start(t)

@@ -26,6 +26,8 @@ done`
 	rehearse := ready + `"$client" $as -e 'SET GLOBAL event_scheduler = OFF' </dev/null || exit 1
 ` + load + "replace"
 	head := login + script("common.sh", "mysql.sh")
+	const marker = "marker=slipway_base_backup_marker\n"
+	replay := script("mysql_replay.sh")
 	t := Tools{
 		Schema: "no_rows=--no-data\n" + head + "backup", Logins: head + script("mysql_logins.sh"),
 		Obstacles: head + `ask -e "SELECT CONCAT('table ', table_schema, '.', table_name, ' would lose its history: ',
@@ -36,8 +38,9 @@ done`
 	exit 1
 test -n "$found" || unknown
 ask -e "KILL CONNECTION $id"`,
-		Base: head + script("mysql_base.sh"), Replay: head + script("mysql_replay.sh"),
-		Tail: "own=" + BinaryLog + "\n" + head + script("mysql_tail.sh"),
+		Base: marker + head + script("mysql_base.sh"), Replay: head + replay,
+		TryReplay: marker + head + "replay() {\n" + replay + "\n}\n" + script("mysql_try_replay.sh"),
+		Tail:      "own=" + BinaryLog + "\n" + head + script("mysql_tail.sh"),
 
 		Console: login + `exec "$client" $as "$db"`,
 		Export:  login + `exec "$dump" $as $more ` + all + ` "$db"`,

@@ -49,6 +49,8 @@ type Tools struct {
 	// Base is Backup with the position of its snapshot in the binary log. Replay follows Rehearse: it reads the events
 	// after that position, as one file of such a log, and applies them.
 	Base, Replay string
+	// TryReplay is Replay for a proof. It fails unless the transaction that Base logs after its dump takes effect.
+	TryReplay string
 	// Tail answers questions about the binary log until its input ends; see scripts/mysql_tail.sh.
 	Tail string
 	// Locks writes which tables are locked, about twenty times a second, until it is ended. Each line is an array in

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -78,15 +79,18 @@ func (a archive) loadDump(ctx context.Context, r reach, into target) (func(api.P
 	err := pipe(func(w io.Writer) error { return a.copyBase(ctx, r.base, io.MultiWriter(w, &at)) },
 		func(dump io.Reader) error { return into.shell(ctx, into.mysql.Rehearse, dump, nil) })
 	return func(p api.Point, proof bool) error {
-		if err := a.replayBinlog(ctx, r, at, p, into); err != nil || !proof {
+		if err := a.replayBinlog(ctx, r, at, p, into, proof); err != nil || !proof {
 			return err
 		}
 		return into.shell(ctx, into.mysql.Count, nil, nil) // it reads every table
 	}, err
 }
 
-// replayBinlog applies the transactions between the snapshot of a dump and a point.
-func (a archive) replayBinlog(ctx context.Context, r reach, at snapshot, p api.Point, into target) error {
+var errNothingToReplay = errors.New("its dump loads, but the binary log has no transaction with which to try a replay; " +
+	"check that the database is writable and has no binlog filter, and make a new base backup")
+
+// replayBinlog applies the transactions between the snapshot of a dump and a point. A proof needs at least one.
+func (a archive) replayBinlog(ctx context.Context, r reach, at snapshot, p api.Point, into target, proof bool) error {
 	first := slices.IndexFunc(r.history.path, func(f fork) bool { return f.file() == at.file })
 	if !at.found || first < 0 || r.history.path[first].at < r.base.start {
 		return invalid("the archive does not have the binary log in which the dump was made")
@@ -103,13 +107,19 @@ func (a archive) replayBinlog(ctx context.Context, r reach, at snapshot, p api.P
 	if err != nil {
 		return withLimit(err, r.base, log.through)
 	}
-	if len(spans) == 0 {
+	script := into.mysql.Replay
+	switch {
+	case len(spans) == 0 && proof:
+		return errNothingToReplay
+	case len(spans) == 0:
 		return nil
+	case proof:
+		script = into.mysql.TryReplay
 	}
 	err = pipe(func(w io.Writer) error {
 		_, err := io.WriteString(w, binlogMagic)
 		return cmp.Or(err, copySpans(w, a.readRun(ctx, r.run, files[0].at, cut.to), files[0].at, spans))
-	}, func(events io.Reader) error { return into.shell(ctx, into.mysql.Replay, events, nil) })
+	}, func(events io.Reader) error { return into.shell(ctx, script, events, nil) })
 	if err != nil {
 		return fmt.Errorf("apply the binary log: %w", err)
 	}
