@@ -30,6 +30,8 @@ const (
 type gossipMeta struct {
 	Server  api.Server `json:"s"`
 	Applied uint64     `json:"a"`
+	// Panicked is the Unix time at which the server last recovered from a panic.
+	Panicked int64 `json:"p,omitempty"`
 }
 
 // serverHealth is what the leader knows about a server that it has seen.
@@ -39,6 +41,7 @@ type serverHealth struct {
 	// began to answer, applied the last index that it reported as applied.
 	first, last     time.Time
 	target, applied uint64
+	panicked        int64 // see gossipMeta
 }
 
 // memberChange is one change of the membership.
@@ -89,6 +92,7 @@ func updateHealth(seen map[string]serverHealth, members []gossip.Member, committ
 			s.first, s.target = now, committed
 		}
 		s.server, s.applied, s.last = a.Server, a.Applied, now
+		s.panicked = a.Panicked
 		seen[m.ID] = s
 	}
 }
@@ -237,7 +241,8 @@ func (s *Server) openGossip() (err error) {
 	s.gossip, err = gossip.Open(gossip.Config{
 		ID: id, Addr: s.cfg.GossipAddr, Key: key, Admits: s.mayBeServer, Listen: s.cfg.listenGossip, Log: s.cfg.Log,
 		Meta: func() []byte {
-			doc, err := json.Marshal(gossipMeta{Server: s.cfg.serverRecord(id), Applied: s.store.Applied()})
+			meta := gossipMeta{Server: s.cfg.serverRecord(id), Applied: s.store.Applied(), Panicked: s.lastPanic()}
+			doc, err := json.Marshal(meta)
 			if err != nil {
 				s.cfg.Log.Error("gossip metadata of this server not updated", "err", err)
 			}

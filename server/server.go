@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,6 +27,7 @@ import (
 	"slipway/api/machine"
 	"slipway/api/pb"
 	"slipway/internal/history"
+	"slipway/internal/panics"
 	"slipway/raftstore"
 	"slipway/raftstore/keyring"
 	"slipway/raftstore/state"
@@ -142,6 +144,7 @@ type Server struct {
 	gossip    *gossip.Gossip
 	forward   *forward.Forwarder
 	guard     *auth.Guard
+	panics    *panics.Recorder
 	trust     trust
 	// machineSecret is the password with which machines are let into the registry's handler. It never leaves this
 	// process.
@@ -190,6 +193,7 @@ func New(ctx context.Context, cfg Config) (*Server, error) {
 		cfg.Metrics = processRegistry()
 	}
 	s := &Server{cfg: cfg, ready: make(chan struct{}), seen: map[string]serverHealth{}, machineSecret: auth.NewSecret()}
+	s.panics = panics.NewRecorder(cfg.Log)
 	if err := s.open(ctx); err != nil {
 		s.close()
 		return nil, err
@@ -243,6 +247,7 @@ func (s *Server) openServices() (err error) {
 	}
 	s.guard = auth.NewGuard(s.store, time.Now)
 	s.guard.Check(s.identity.Check)
+	s.guard.Panics = s.panics
 	s.asking = s.peerClient()
 	if s.vault, err = s.openVault(); err != nil {
 		return err
@@ -293,6 +298,7 @@ func (s *Server) openServices() (err error) {
 		NextOf:           s.provider.Next,
 		AWSNumber:        s.aws().Number,
 		AWSValues:        s.aws().Values,
+		Panics:           s.knownPanics,
 		TestChannel:      s.testChannel,
 		Resolver:         cmp.Or(s.cfg.LookUp, domains.NewResolver(s.cfg.Resolver)),
 		DialGit:          s.cfg.DialGit,
@@ -340,7 +346,7 @@ func (s *Server) confirmReads(
 func (s *Server) serveGRPC() {
 	options := append(s.guard.ServerOptions(s.forward), grpc.ChainUnaryInterceptor(s.confirmReads),
 		grpc.Creds(forward.NewHandshakes(credentials.NewTLS(s.identity.Server()))), grpc.NumStreamWorkers(callWorkers))
-	s.grpc = grpc.NewServer(append(options, connOptions...)...)
+	s.grpc = grpc.NewServer(slices.Concat(recoverCalls(s.panics), options, connOptions)...)
 	calls.Register(s.grpc, s.control.Handlers())
 	pb.RegisterAgentsServer(s.grpc, s.dispatch)
 	pb.RegisterMachinesServer(s.grpc, machines{server: s})
@@ -373,10 +379,10 @@ func (s *Server) Trust() []byte { return s.identity.Trust() }
 func (s *Server) Run(ctx context.Context) error {
 	defer s.close()
 	open := convox.NewConnTable()
-	web := &http.Server{Handler: s.closeStaleConns(s.routes()), TLSConfig: s.identity.Server(),
+	web := &http.Server{Handler: recoverRequests(s.panics, s.closeStaleConns(s.routes())), TLSConfig: s.identity.Server(),
 		ReadHeaderTimeout: 10 * time.Second, ConnContext: open.Context, ConnState: open.Changed,
 		ErrorLog: slog.NewLogLogger(s.cfg.Log.Handler(), slog.LevelDebug)}
-	group, ctx := errgroup.WithContext(ctx)
+	group, ctx := errgroup.WithContext(panics.WithRecorder(ctx, s.panics))
 	leading, stopLeading := context.WithCancel(ctx)
 	defer stopLeading()
 	group.Go(func() error { return s.lead(leading) })

@@ -48,8 +48,12 @@ type rack struct {
 	stopServer func()
 	machines   map[string]*machine
 	cloud      *awsfake.Cloud
-	forge      *forge  // guarded by mu
-	ledger     *ledger // runs the programs of all images, unless it is nil
+	forge      *forge // guarded by mu
+	// onPanic gets the log record of each panic that the server recovers from. If it is nil, a panic fails the test.
+	onPanic func(record string)
+	// configure changes the configuration of the server, unless it is nil.
+	configure func(*server.Config)
+	ledger    *ledger // runs the programs of all images, unless it is nil
 }
 
 // inBubble runs a test on a rack with one server and the given nodes, in virtual time.
@@ -83,15 +87,19 @@ func inBubbleWith(t *testing.T, prepare, test func(r *rack)) {
 func (r *rack) startServer() {
 	r.t.Helper()
 	_, transport := raft.NewInmemTransport("server.test:3")
-	s, err := server.New(r.ctx, server.Config{
+	cfg := server.Config{
 		Dir: filepath.Join(r.dir, "server"), Bootstrap: true, Rack: "test", Domain: "rack.test", HTTPPort: 80, HTTPSPort: 443,
-		GRPCAddr: grpcAddr, HTTPAddr: httpAddr, RaftAddr: "raft.test:1", Version: "test", Log: r.log("server"), Listen: r.listen, Transport: transport,
+		GRPCAddr: grpcAddr, HTTPAddr: httpAddr, RaftAddr: "raft.test:1", Version: "test", Log: r.serverLog(), Listen: r.listen, Transport: transport,
 		Metrics:     prometheus.NewRegistry(), // the default one reads /proc thousands of times in a virtual day
 		DialChannel: func(ctx context.Context, _, addr string) (net.Conn, error) { return r.dial(ctx, addr) },
 		DialGit:     func(ctx context.Context, _, addr string) (net.Conn, error) { return r.dial(ctx, addr) },
 		FetchCommit: r.fetchCommit, FetchCatalogue: r.fetchCatalogue, ReadUpload: upload.Read, StorePrograms: filepath.Join(r.dir, "stores"),
 		LookUp: noNames{}, AWSClient: r.cloud.Client(), NoArchives: true, Died: func(err error) { r.t.Errorf("the server died: %v", err) },
-	})
+	}
+	if r.configure != nil {
+		r.configure(&cfg)
+	}
+	s, err := server.New(r.ctx, cfg)
 	if err != nil {
 		r.t.Fatal(err)
 	}

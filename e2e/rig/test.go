@@ -18,6 +18,7 @@ import (
 	"slipway/e2e/await"
 	"slipway/e2e/need"
 	"slipway/e2e/programs"
+	"slipway/internal/panics"
 )
 
 // User is somebody who is logged in to a rack as its administrator.
@@ -115,6 +116,11 @@ func Start(t *testing.T, cfg Config) *Test {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
+		for _, p := range r.machines() {
+			if _, record, found := strings.Cut(p.Output(), panics.LogMessage); found {
+				t.Errorf("%s has recovered from a panic: %.4000s", p.Name(), record)
+			}
+		}
 		if t.Failed() {
 			t.Log(r.Output())
 		}

@@ -46,6 +46,8 @@ func forbidden(pkg, path string) string {
 		return "what is shipped needs nothing of the tests"
 	case within(path, "github.com/aws/aws-sdk-go-v2") && !below(pkg, awsSDK):
 		return "a rack works without AWS, and the SDK is a quarter of the daemon; only these use it: " + awsSDK
+	case path == "slipway/internal/panics" && within(pkg, "raftstore"):
+		return "a replica that went on after a panic in Apply would differ from the others, so it must stop"
 	case within(path, "github.com/versity") && pkg != "cmd/slipbox/bucket":
 		return "it brings a minute of dependencies to compile, which only slipbox has"
 	case within(path, "github.com/hashicorp/nomad"):
@@ -76,6 +78,7 @@ func TestWrongImportsAreFound(t *testing.T) {
 	for pkg, path := range map[string]string{
 		"api/client":           "slipway/manifest",
 		"raftstore/state":      "slipway/raftstore/codec",
+		"raftstore":            "slipway/internal/panics",
 		"server/steps/rollout": "slipway/raftstore",
 		"server/console":       "slipway/server/control",
 		"server/control":       "slipway/agent/logs",

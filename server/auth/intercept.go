@@ -19,6 +19,7 @@ import (
 	"slipway/api"
 	"slipway/api/machine"
 	"slipway/api/pb"
+	"slipway/internal/panics"
 	"slipway/server/calls"
 )
 
@@ -52,7 +53,10 @@ func (g *Guard) Stream() grpc.StreamServerInterceptor {
 		ctx, cancel := context.WithCancelCause(WithIdentity(stream.Context(), who))
 		var watch sync.WaitGroup
 		checked := &checkedStream{ServerStream: stream, who: who, rule: r, ctx: ctx}
-		watch.Go(func() { g.watch(ctx, cancel, checked) })
+		watch.Go(func() {
+			defer panics.Recover(ctx)
+			g.watch(ctx, cancel, checked)
+		})
 		err = next(srv, checked)
 		cause := context.Cause(ctx)
 		cancel(nil)

@@ -7,6 +7,9 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/tap"
+
+	"slipway/api/pb"
+	"slipway/internal/panics"
 )
 
 // These limit what one connection can cost a server.
@@ -56,7 +59,9 @@ func (g *Guard) tap(before Forwarder) tap.ServerInHandle {
 		if before != nil && before.Forwards(call.FullMethodName) {
 			return ctx, nil
 		}
-		_, _, err := g.admit(ctx, table, call.FullMethodName)
-		return ctx, err
+		return ctx, pb.Error(panics.Catch(panics.WithRecorder(ctx, g.Panics), func() error {
+			_, _, err := g.admit(ctx, table, call.FullMethodName)
+			return err
+		}))
 	}
 }

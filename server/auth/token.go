@@ -15,6 +15,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/machine"
+	"slipway/internal/panics"
 	"slipway/raftstore/state"
 	"slipway/server/calls"
 )
@@ -127,6 +128,9 @@ type Store interface{ View() *state.View }
 
 // Guard authenticates and authorises callers.
 type Guard struct {
+	// Panics records a panic in the check of headers, which runs before any interceptor. It may be nil.
+	Panics *panics.Recorder
+
 	store Store
 	now   func() time.Time
 	check func(tls.ConnectionState) error // see Check; nil checks nothing

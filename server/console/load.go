@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/panics"
 )
 
 const (
@@ -119,9 +120,15 @@ func (l *call) graphs(deployments []api.Deployment, numbers map[api.ReleaseID]in
 		problems := make([]string, len(measures))
 		var all sync.WaitGroup
 		for i, m := range measures {
-			all.Go(func() { out.Graphs[i], problems[i] = l.measure(ctx, m, out.From, out.To, r.Span/loadPoints) })
+			all.Go(func() {
+				defer panics.Recover(ctx)
+				out.Graphs[i], problems[i] = l.measure(ctx, m, out.From, out.To, r.Span/loadPoints)
+			})
 		}
-		all.Go(func() { out.Sparks = l.sparks(ctx, out.From, out.To, r.Span/loadPoints) })
+		all.Go(func() {
+			defer panics.Recover(ctx)
+			out.Sparks = l.sparks(ctx, out.From, out.To, r.Span/loadPoints)
+		})
 		all.Wait()
 		out.Problem = cmp.Or(problems...)
 		return out, nil

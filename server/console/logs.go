@@ -15,6 +15,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/internal/panics"
 )
 
 const (
@@ -279,6 +280,7 @@ func (l *call) feedLines(search logSearch) feed {
 		var buffer lineBuffer
 		ended := make(chan error, 1)
 		go func() {
+			defer panics.Recover(ctx)
 			ended <- l.rack.Logs(ctx, search.query, func(lines []api.LogLine) error {
 				buffer.add(lines)
 				return nil

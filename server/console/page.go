@@ -267,7 +267,7 @@ func (l *call) notableApps(w *wrong) ([]api.AppInfo, error) {
 	}
 	slices.Sort(names)
 	apps := make([]api.AppInfo, len(names))
-	err := each(len(names), func(i int) (err error) {
+	err := each(l, len(names), func(i int) (err error) {
 		if apps[i], err = l.rack.App(l, names[i]); api.CodeOf(err) == api.CodeDenied { // the page says so
 			return nil
 		}

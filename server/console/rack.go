@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/internal/panics"
 )
 
 // nodeRow is a node with what it runs.
@@ -102,12 +104,12 @@ func showRack(l *call) (*page, error) {
 }
 
 // each calls do with the indexes below n, some at a time. What has been removed meanwhile is no error.
-func each(n int, do func(i int) error) error {
+func each(ctx context.Context, n int, do func(i int) error) error {
 	var all errgroup.Group
 	all.SetLimit(8)
 	for i := range n {
 		all.Go(func() error {
-			if err := do(i); api.CodeOf(err) != api.CodeNotFound {
+			if err := panics.Catch(ctx, func() error { return do(i) }); api.CodeOf(err) != api.CodeNotFound {
 				return err
 			}
 			return nil
@@ -131,7 +133,7 @@ func (l *call) nodeRows(most int) (nodesPart, error) {
 	})
 	nodes, out.More = first(nodes, most)
 	out.Nodes = make([]nodeRow, len(nodes))
-	return out, each(len(nodes), func(i int) error {
+	return out, each(l, len(nodes), func(i int) error {
 		info, err := l.rack.Node(l, string(nodes[i].ID))
 		row := nodeRow{Node: nodes[i], Used: info.Used}
 		row.Runs, row.More = first(countApps(info.Processes), runsShown)
@@ -166,7 +168,7 @@ func (l *call) appRows(apps []api.AppInfo, filter string, w *wrong) ([]appRow, i
 	slices.SortStableFunc(states, func(a, b appState) int { return order(b.Ails) - order(a.Ails) })
 	states, more := first(states, appsListed)
 	rows := make([]appRow, len(states))
-	return rows, more, each(len(rows), func(i int) error {
+	return rows, more, each(l, len(rows), func(i int) error {
 		services, err := l.rack.Services(l, states[i].Name)
 		rows[i] = appRow{states[i], services}
 		return err

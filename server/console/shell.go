@@ -14,6 +14,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/internal/panics"
 )
 
 const (
@@ -141,8 +142,8 @@ func (c *Console) shell(conn *websocket.Conn, r *http.Request) ending {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
 	t := newTerminal(r.Context(), ctx, conn)
-	go t.receive(cancel) // ends with the connection, as the next one
-	go t.ask(cancel)
+	panics.Go(ctx, func() { t.receive(cancel) }) // ends with the connection, as the next one
+	panics.Go(ctx, func() { t.ask(cancel) })
 	rows, _ := strconv.ParseUint(l.query("rows"), 10, 16)
 	cols, _ := strconv.ParseUint(l.query("cols"), 10, 16) // 0 is a size that is not known
 	process := api.ProcessID(r.PathValue("process"))

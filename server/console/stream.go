@@ -11,6 +11,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/internal/panics"
 )
 
 const (
@@ -174,6 +175,7 @@ func (l *call) watch() <-chan struct{} {
 	}
 	changed()
 	go func() {
+		defer panics.Recover(l)
 		for l.Err() == nil {
 			_ = l.rack.Events(l, client.EventQuery{}, func(api.Event) error { // the view returns the same error
 				changed()

@@ -10,6 +10,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/internal/panics"
 	"slipway/raftstore/state"
 )
 
@@ -107,7 +108,7 @@ func (s *Server) fillCopy(
 func (s *Server) copyBuild(ctx context.Context, build *api.Build, app api.AppName, call string) (api.BuildID, error) {
 	archive, w := io.Pipe()
 	defer archive.Close() // ends the writer
-	go func() { w.CloseWithError(s.writeBuild(ctx, build, w)) }()
+	go func() { w.CloseWithError(panics.Catch(ctx, func() error { return s.writeBuild(ctx, build, w) })) }()
 	found, images, err := s.readBuild(ctx, app, archive)
 	if err != nil {
 		return "", err
@@ -140,6 +141,10 @@ func (s *Server) expiry(v *state.View, seconds int64) (at time.Time, err error) 
 	}
 	if at = time.Unix(seconds, 0).UTC(); !at.After(s.cfg.Now()) {
 		return at, api.Errorf(api.CodeInvalid, "the app would expire at %s, which is in the past", at.Format(time.RFC3339))
+	}
+	if at.Year() > 9999 { // JSON has no later times
+		return at, api.Errorf(api.CodeInvalid, "the app would expire in the year %d; give the time in seconds since 1970",
+			at.Year())
 	}
 	return at, nil
 }

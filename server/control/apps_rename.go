@@ -7,6 +7,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/internal/panics"
 	"slipway/raftstore/state"
 	"slipway/server/term"
 )
@@ -69,7 +70,7 @@ func (s *Server) advanceRename(ctx context.Context, app api.AppName) error {
 		return nil
 	}
 	as := s.cfg.As(context.WithoutCancel(ctx), a.Rename.Author, app) // a step ends, also if it makes the work unwanted
-	refused := s.stepRename(ctx, as, v, a)
+	refused := panics.Catch(ctx, func() error { return s.stepRename(ctx, as, v, a) })
 	if refused == nil || isTemporary(refused) {
 		return refused
 	}

@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"slipway/api"
+	"slipway/internal/panics"
 	"slipway/manifest"
 	"slipway/raftstore/state"
 	"slipway/server/term"
@@ -27,7 +28,7 @@ func (s *Server) RunFinisher(ctx context.Context) error {
 		},
 		Do: func(ctx context.Context, b *api.Build) error {
 			if images, built := imagesOf(s.cfg.Store.View(), b); built {
-				return s.finishBuild(ctx, b, images)
+				return s.finishOrFail(ctx, b, images)
 			}
 			return nil
 		},
@@ -46,6 +47,15 @@ func imagesOf(v *state.View, b *api.Build) (images map[api.ServiceName]api.Image
 		return nil, false
 	}
 	return p.Observed.Images, true
+}
+
+// finishOrFail fails a build if finishBuild panics. Another attempt would panic too, and hold up the app's next builds.
+func (s *Server) finishOrFail(ctx context.Context, b *api.Build, images map[api.ServiceName]api.Image) error {
+	err := panics.Catch(ctx, func() error { return s.finishBuild(ctx, b, images) })
+	if errors.Is(err, panics.ErrRecovered) {
+		return s.endBuild(ctx, b, "panicked", state.EndBuild{Build: b.ID, Images: images, Failure: err.Error()})
+	}
+	return err
 }
 
 // finishBuild ends one build. If another release was created in the meantime, the next attempt uses its environment. If

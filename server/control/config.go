@@ -17,6 +17,7 @@ import (
 	"slipway/server/edge/domains"
 	"slipway/server/git/githosts"
 	"slipway/server/term"
+	"slipway/server/troubles"
 )
 
 // Images is the part of the registry that exports and imports need.
@@ -211,4 +212,6 @@ type Config struct {
 	TestChannel func(ctx context.Context, c *state.Channel, author string) error
 	// Resolver says where the domains of apps lead. Nil looks up nothing.
 	Resolver domains.Resolver
+	// Panics returns the recovered panics of each server, by ID. It may be nil.
+	Panics func() map[string]troubles.Panics
 }

@@ -13,6 +13,7 @@ import (
 	"slipway/api"
 	"slipway/api/hostname"
 	"slipway/api/pb"
+	"slipway/internal/panics"
 	"slipway/raftstore/state"
 	"slipway/server/edge/domains"
 )
@@ -293,6 +294,7 @@ func (s *Server) lookUp(ctx context.Context, v *state.View, list []api.Domain) {
 			address = string(service) + "." + string(d.App) + "." + v.Rack().Domain
 		}
 		all.Go(func() error {
+			defer panics.Recover(ctx)
 			dns := entrance.Check(ctx, s.cfg.Resolver, d.Host, address)
 			d.DNS = &dns
 			return nil

@@ -13,6 +13,7 @@ import (
 	"slipway/api"
 	"slipway/api/managed"
 	"slipway/api/pb"
+	"slipway/internal/panics"
 	"slipway/raftstore/state"
 	"slipway/server/term"
 )
@@ -189,7 +190,7 @@ func (s *Server) bringShared(ctx context.Context, app api.AppName) error {
 	}
 	newer := v.AwaitedShared(a)
 	ctx = s.cfg.As(context.WithoutCancel(ctx), newer[0].Author, app) // its own deployment ends its turn
-	refused := s.deployShared(ctx, v, a, newer)
+	refused := panics.Catch(ctx, func() error { return s.deployShared(ctx, v, a, newer) })
 	if refused == nil || isTemporary(refused) || s.cfg.Store.View().SharedTurn().Next == nil {
 		return refused
 	}

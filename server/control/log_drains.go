@@ -15,6 +15,7 @@ import (
 	"slipway/api"
 	"slipway/api/endpoint"
 	"slipway/api/pb"
+	"slipway/internal/panics"
 	"slipway/manifest"
 	"slipway/raftstore/state"
 )
@@ -95,7 +96,10 @@ func (s *Server) askAboutDrains(ctx context.Context, v *state.View, test string,
 			continue
 		}
 		asks.Go(func() error {
-			a.drains, a.err = s.askNodeAboutDrains(ctx, a.node.ID, test)
+			a.err = panics.Catch(ctx, func() (err error) {
+				a.drains, err = s.askNodeAboutDrains(ctx, a.node.ID, test)
+				return err
+			})
 			return nil
 		})
 	}

@@ -15,6 +15,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/api/search"
+	"slipway/internal/panics"
 	"slipway/raftstore/state"
 )
 
@@ -226,7 +227,10 @@ func (s *Server) followLogs(ctx context.Context, f logFollow) error {
 
 	views, batches := make(chan *state.View), make(chan batch)
 	v := s.cfg.Store.View()
-	readers.Go(func() { s.watch(reading, v.Index(), views) })
+	readers.Go(func() {
+		defer panics.Recover(ctx)
+		s.watch(reading, v.Index(), views)
+	})
 
 	t := newTail(f)
 	tick := time.NewTicker(retryAfter)
@@ -240,7 +244,10 @@ func (s *Server) followLogs(ctx context.Context, f logFollow) error {
 		for _, node := range t.toOpen(v, s.cfg.Now()) {
 			t.open[node] = true
 			q := t.from(node)
-			readers.Go(func() { s.readLog(reading, node, q, batches) })
+			readers.Go(func() {
+				defer panics.Recover(ctx)
+				s.readLog(reading, node, q, batches)
+			})
 		}
 		select {
 		case <-ctx.Done():

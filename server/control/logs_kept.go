@@ -8,6 +8,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/internal/panics"
 	"slipway/manifest"
 	"slipway/raftstore/state"
 )
@@ -27,6 +28,7 @@ func (s *Server) logsKept(ctx context.Context, v *state.View, a *api.App) api.Lo
 	var asking sync.WaitGroup
 	for n := range v.Nodes() {
 		asking.Go(func() {
+			defer panics.Recover(ctx)
 			kept, ok := s.keptOn(ctx, n.ID, a.Name)
 			mu.Lock()
 			defer mu.Unlock()

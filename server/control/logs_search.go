@@ -13,6 +13,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/search"
+	"slipway/internal/panics"
 	"slipway/raftstore/state"
 )
 
@@ -149,6 +150,7 @@ func (s *Server) openLogs(
 	var opening sync.WaitGroup
 	for i, node := range nodes {
 		opening.Go(func() {
+			defer panics.Recover(ctx)
 			if open[i], errs[i] = s.openLog(ctx, node, q); errs[i] == nil {
 				errs[i] = open[i].next()
 			}

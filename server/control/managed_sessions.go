@@ -10,6 +10,7 @@ import (
 	"slipway/api"
 	"slipway/api/managed"
 	"slipway/api/pb"
+	"slipway/internal/panics"
 	"slipway/manifest"
 	"slipway/manifest/tools"
 	"slipway/raftstore/state"
@@ -130,6 +131,7 @@ func (s *Server) runClient(
 		return err
 	}
 	go func() { // ends with ctx
+		defer panics.Recover(ctx)
 		for _, err := attached.Recv(); err == nil; {
 			_, err = attached.Recv()
 		}

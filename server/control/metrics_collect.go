@@ -20,6 +20,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/internal/history"
+	"slipway/internal/panics"
 	"slipway/raftstore/state"
 )
 
@@ -143,7 +144,7 @@ func (c *collector) collect(ctx context.Context, q history.Query) (*collection, 
 		group.Go(func() error {
 			err := m.err
 			if err == nil {
-				err = c.fetch(ctx, m.id, q, found.add)
+				err = panics.Catch(ctx, func() error { return c.fetch(ctx, m.id, q, found.add) })
 			}
 			if err == nil || ctx.Err() != nil || api.CodeOf(err) == api.CodeExhausted {
 				return err

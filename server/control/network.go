@@ -12,6 +12,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/internal/isolation"
+	"slipway/internal/panics"
 	"slipway/raftstore/state"
 	"slipway/server/dispatch/callers"
 )
@@ -73,6 +74,7 @@ func (s *Server) network(
 	asking.SetLimit(callsAtOnce)
 	for n := range v.Nodes() {
 		asking.Go(func() error {
+			defer panics.Recover(ctx)
 			report, why := s.callsOf(within, n)
 			if why == "" && report.Policy != digest {
 				why = "it does not have the newest rules yet"

@@ -5,6 +5,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/internal/panics"
 	"slipway/raftstore/state"
 	"slipway/server/steps/operations"
 	"slipway/server/term"
@@ -55,9 +56,10 @@ func (s *Server) runClones(ctx context.Context) error {
 
 // advanceClone takes the next step of a clone. One refusal may be due to a change in between; a second one ends it.
 func (s *Server) advanceClone(ctx context.Context, id api.OperationID) error {
-	err := s.stepClone(ctx, id)
+	step := func() error { return s.stepClone(ctx, id) }
+	err := panics.Catch(ctx, step)
 	if err != nil && !isTemporary(err) {
-		err = s.stepClone(ctx, id)
+		err = panics.Catch(ctx, step)
 	}
 	if err == nil || isTemporary(err) {
 		return err

@@ -13,6 +13,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/internal/panics"
 	"slipway/raftstore/state"
 )
 
@@ -297,7 +298,7 @@ func (s *Server) pump(client sessionStream, node api.NodeID, open *pb.Open) (end
 	}
 	// The receiver ends with the call. A gRPC stream offers no other way to end it, so there is nothing to wait for
 	// here.
-	go upstream(client, agent)
+	panics.Go(ctx, func() { upstream(client, agent) })
 	for sent := false; ; sent = true {
 		f, err := agent.Recv()
 		switch {

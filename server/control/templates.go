@@ -13,6 +13,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/internal/panics"
 	"slipway/internal/templates"
 	"slipway/raftstore/state"
 )
@@ -27,7 +28,10 @@ func (s *Server) templatesOf(ctx context.Context, catalogues []api.Catalogue) (a
 	found, failed := make([][]api.Template, len(catalogues)), make([]error, len(catalogues))
 	var wg sync.WaitGroup
 	for i, c := range catalogues {
-		wg.Go(func() { found[i], failed[i] = s.cfg.Templates(ctx, c) })
+		wg.Go(func() {
+			defer panics.Recover(ctx)
+			found[i], failed[i] = s.cfg.Templates(ctx, c)
+		})
 	}
 	wg.Wait()
 	all.Templates = append([]api.Template{}, slices.Concat(found...)...)

@@ -48,6 +48,9 @@ func (s *Server) Troubles(v *state.View, app api.AppName) ([]api.Trouble, error)
 			return nil, err
 		}
 	}
+	if s.cfg.Panics != nil && app == "" {
+		in.Panics = s.cfg.Panics()
+	}
 	w := &s.troubleWatch
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -12,6 +12,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/internal/panics"
 )
 
 // kindVolumes asks a node how much space the volumes of an app use.
@@ -40,7 +41,10 @@ func (s *Server) ListVolumes(ctx context.Context, r *pb.AppRequest) ([]api.Volum
 		if at := (place{r.Current.Node, r.Current.Directory}); at.node != "" && measured[at] == nil {
 			m := &measure{}
 			measured[at] = m
-			wg.Go(func() { m.list, m.err = s.measure(ctx, at.node, at.dir) })
+			wg.Go(func() {
+				defer panics.Recover(ctx)
+				m.list, m.err = s.measure(ctx, at.node, at.dir)
+			})
 		}
 	}
 	wg.Wait()

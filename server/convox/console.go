@@ -9,6 +9,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/internal/panics"
 )
 
 const (
@@ -61,6 +62,7 @@ func readAhead(ctx context.Context, from io.Reader) *consoleInput {
 	in := &consoleInput{done: ctx.Done(), pieces: make(chan []byte)}
 	go func() { // ends with ctx, and from is closed with it
 		defer close(in.pieces)
+		defer panics.Recover(ctx)
 		for in.err == nil {
 			piece := make([]byte, 32<<10)
 			n, err := from.Read(piece)

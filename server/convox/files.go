@@ -11,6 +11,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/internal/panics"
 	"slipway/server/convox/shapes"
 )
 
@@ -61,9 +62,10 @@ func (c *call) place(path string) client.Place {
 // copyOut writes the tar of a file or a directory in a process.
 func (c *call) copyOut(to io.Writer) error {
 	read, write := io.Pipe()
+	defer read.Close()
 	copied := make(chan error, 1)
 	go func() {
-		err := c.rack.CopyOut(c, c.app(), c.place(c.text("file")), write)
+		err := panics.Catch(c, func() error { return c.rack.CopyOut(c, c.app(), c.place(c.text("file")), write) })
 		copied <- err
 		write.CloseWithError(err)
 	}()
@@ -110,7 +112,9 @@ func copyIn(c *call) error {
 	if change != nil {
 		read, write := io.Pipe()
 		defer read.Close()
-		go func() { write.CloseWithError(rewrite(write, c.r.Body, change)) }() // ends with its reader
+		go func() { // ends with its reader
+			write.CloseWithError(panics.Catch(c, func() error { return rewrite(write, c.r.Body, change) }))
+		}()
 		archive = read
 	}
 	return c.ok(c.rack.CopyIn(c, c.app(), c.place("/"), archive))

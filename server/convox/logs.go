@@ -8,6 +8,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/internal/panics"
 	"slipway/server/convox/shapes"
 )
 
@@ -61,6 +62,7 @@ func (c *call) logs(q api.LogQuery) error {
 	}
 	group, ctx := errgroup.WithContext(c)
 	group.Go(func() error {
+		defer panics.Recover(ctx)
 		return c.rack.Events(ctx, events, func(e api.Event) error {
 			if err := out.Event(e); err != nil || e.Type != "deployment.started" {
 				return err
@@ -68,7 +70,10 @@ func (c *call) logs(q api.LogQuery) error {
 			return c.notes(out, e)
 		})
 	})
-	group.Go(func() error { return c.rack.Logs(ctx, q, out.Lines) })
+	group.Go(func() error {
+		defer panics.Recover(ctx)
+		return c.rack.Logs(ctx, q, out.Lines)
+	})
 	return group.Wait()
 }
 

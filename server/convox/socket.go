@@ -12,6 +12,7 @@ import (
 
 	"github.com/coder/websocket"
 
+	"slipway/internal/panics"
 	"slipway/server/convox/shapes"
 )
 
@@ -34,8 +35,8 @@ func (a *API) serveSocket(c *call, rt *route, failed error) error {
 	if rt.answer != exitStatus && rt.answer != rawBytes {
 		input.Close() // nothing reads it, so discard what arrives
 	}
-	go c.socket.receive(feed, cancel)                              // ends with the connection
-	go watchDisconnect(ctx, over.Conn, func() { cancel(errGone) }) // ends with this function
+	panics.Go(ctx, func() { c.socket.receive(feed, cancel) })                              // ends with the connection
+	panics.Go(ctx, func() { watchDisconnect(ctx, over.Conn, func() { cancel(errGone) }) }) // ends with this function
 	c.exits = rt.answer == exitStatus && !(rt.shownAsItIs && strings.HasPrefix(c.r.UserAgent(), "convox.go/"))
 	if c.exits {
 		// Clients use the last status that they receive, and 0 if the connection breaks before the first one.

@@ -14,6 +14,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/internal/panics"
 	"slipway/raftstore"
 	"slipway/raftstore/state"
 	"slipway/raftstore/state/processes"
@@ -304,7 +305,7 @@ func (s *Server) Attach(stream pb.Agents_AttachServer) error {
 	received := make(chan error, 1)
 	go func() {
 		defer cancel(nil)
-		received <- s.receive(ctx, c, cancel)
+		received <- panics.Catch(ctx, func() error { return s.receive(ctx, c, cancel) })
 	}()
 	err = s.sendUpdates(ctx, c)
 	select {

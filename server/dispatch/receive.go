@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"slipway/api/pb"
+	"slipway/internal/panics"
 )
 
 // pendingReports has the reports of an agent that are not durable yet. A newer report about a process replaces an
@@ -63,7 +64,7 @@ func (s *Server) receive(ctx context.Context, c *session, fail func(error)) erro
 			s.relay(s.cfg.Store.View(), c.node, pushed)
 		}
 		if c.reports.add(m) {
-			go s.storeReports(ctx, c, fail)
+			panics.Go(ctx, func() { s.storeReports(ctx, c, fail) })
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/panics"
 	"slipway/raftstore/state"
 	"slipway/server/git/githosts"
 	"slipway/server/steps/git"
@@ -205,7 +206,7 @@ func (t *loop) begin(ctx context.Context, r *repo) {
 	t.spawn(ctx, func() func() {
 		seen := &git.Seen{Index: v.Index(), At: time.Now(), Heads: map[string]git.Head{}, Pulls: map[string][]git.Pull{},
 			Checks: map[string]map[string]string{}, History: map[string][]git.Head{}}
-		if err := r.ask(ctx, v, h, apps, seen); err != nil {
+		if err := panics.Catch(ctx, func() error { return r.ask(ctx, v, h, apps, seen) }); err != nil {
 			seen = &git.Seen{Index: seen.Index, Problem: err.Error()}
 		}
 		return func() { t.end(r, h, seen) }

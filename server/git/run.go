@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/panics"
 	"slipway/raftstore"
 	"slipway/raftstore/state"
 	"slipway/server/console"
@@ -232,7 +233,7 @@ func (t *loop) runTasks(ctx context.Context, name api.AppName, a *app, wanted []
 		h := t.host(a.repo.host)
 		t.spawn(ctx, func() func() {
 			defer cancel()
-			err := t.do(own, h, name, task)
+			err := panics.Catch(ctx, func() error { return t.do(own, h, name, task) })
 			return func() { t.dirty[name] = true; at.end(err) }
 		})
 	}

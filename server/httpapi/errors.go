@@ -60,8 +60,8 @@ func failureOf(err error) Failed {
 	return Failed{p}
 }
 
-// refuse answers with an error.
-func refuse(w http.ResponseWriter, err error) {
+// Refuse answers with an error.
+func Refuse(w http.ResponseWriter, err error) {
 	f := failureOf(err)
 	w.Header().Set("Content-Type", "application/json")
 	if f.Error.Status == http.StatusUnauthorized {
@@ -75,7 +75,7 @@ func refuse(w http.ResponseWriter, err error) {
 func (x *exchange) fail(err error) {
 	switch {
 	case !x.begun:
-		refuse(x.w, err)
+		Refuse(x.w, err)
 	case isDownload(x.Call):
 		panic(http.ErrAbortHandler)
 	default:

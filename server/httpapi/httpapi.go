@@ -68,10 +68,10 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case name == "openapi.json" && (r.Method == http.MethodGet || r.Method == http.MethodHead):
 		_, _ = w.Write(description) // fails only if the client has left
 	case c == nil:
-		refuse(w, api.NotFoundSee("call", name, slices.Sorted(maps.Keys(a.calls)), "GET /v1/openapi.json"))
+		Refuse(w, api.NotFoundSee("call", name, slices.Sorted(maps.Keys(a.calls)), "GET /v1/openapi.json"))
 	case r.Method != http.MethodPost:
 		w.Header().Set("Allow", http.MethodPost)
-		refuse(w, withStatus{http.StatusMethodNotAllowed, api.Errorf(api.CodeInvalid, "send %s with POST", name)})
+		Refuse(w, withStatus{http.StatusMethodNotAllowed, api.Errorf(api.CodeInvalid, "send %s with POST", name)})
 	default:
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()

@@ -14,6 +14,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/internal/panics"
 	"slipway/server/calls"
 )
 
@@ -75,7 +76,7 @@ func (x *exchange) receive(ctx context.Context, s grpc.ClientStream) <-chan rece
 	go func() {
 		for got := (received{}); got.err == nil; {
 			got.message = newMessage(x.Answer)
-			got.err = s.RecvMsg(got.message)
+			got.err = panics.Catch(ctx, func() error { return s.RecvMsg(got.message) })
 			select {
 			case messages <- got:
 			case <-ctx.Done():

@@ -2,10 +2,13 @@ package term
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
 	"sync"
 	"time"
 
+	"slipway/internal/panics"
 	"slipway/raftstore/state"
 )
 
@@ -16,7 +19,8 @@ type Work[K comparable, V any] struct {
 	Wanted func(*state.View) map[K]V
 	Rest   time.Duration
 	// Do does the work of a key, and records the result. Its context ends when the key is no longer wanted. If it still is
-	// when Do returns, Do is called again: after an error with a back-off, and else after a change of the state.
+	// when Do returns, Do is called again: after an error with a back-off, and else after a change of the state. A panic
+	// counts as an error; see package panics for the goroutines that Do starts.
 	Do func(ctx context.Context, item V) error
 	// Same, unless it is nil, reports whether a call that began with one item can go on with another. If not, its context
 	// ends, and Do is called anew.
@@ -49,7 +53,10 @@ func Each[K comparable, V any](ctx context.Context, s Views, w Work[K, V]) {
 			delete(e.running, r.key)
 			e.failures[r.key] = r.failures
 		}
-		e.look(ctx)
+		_ = panics.Catch(ctx, func() error { // after a panic in Wanted or Same, running calls go on
+			e.look(ctx)
+			return nil
+		})
 	}
 }
 
@@ -117,13 +124,16 @@ func (e *each[K, V]) look(ctx context.Context) {
 
 // call calls Do, and then waits until it may be called again. seen is the index of the state that item is from.
 func (e *each[K, V]) call(ctx context.Context, r result[K], item V, seen uint64) result[K] {
-	err := e.Do(ctx, item)
+	what := fmt.Sprint("the leader's work on ", r.key)
+	err := panics.Run(ctx, what, func(ctx context.Context) error { return e.Do(ctx, item) })
 	if err == nil || ctx.Err() != nil {
 		_, _ = e.store.Next(ctx, seen) // it fails when the key is no longer wanted
 		return result[K]{key: r.key}
 	}
 	r.failures++
-	e.Log.Warn(e.Failed, "of", r.key, "err", err)
+	if !errors.Is(err, panics.ErrRecovered) {
+		e.Log.Warn(e.Failed, "of", r.key, "err", err)
+	}
 	Sleep(ctx, again.After(r.failures))
 	return r
 }

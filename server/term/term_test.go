@@ -14,6 +14,7 @@ import (
 	"slipway/api"
 	"slipway/e2e/need"
 	"slipway/e2e/virtual"
+	"slipway/internal/panics"
 	"slipway/raftstore/state"
 )
 
@@ -201,5 +202,44 @@ func TestEachBeginsAnewWhenTheItemIsAnother(t *testing.T) {
 		if len(calls) != 1 || !<-calls {
 			t.Fatal("the call goes on with the old item")
 		}
+	})
+}
+
+// A panic fails one key, which is tried again after a back-off. Neither Failed nor Log is needed for that.
+func TestEachSurvivesAPanic(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := newStore()
+		recorder := panics.NewRecorder(slog.New(slog.DiscardHandler))
+		turns := NewTurns(1)
+		var tries, running atomic.Int32
+		go Each(panics.WithRecorder(t.Context(), recorder), s, Work[string, string]{
+			Wanted: func(v *state.View) map[string]string {
+				if _, ok := v.App("unreadable"); ok {
+					panic("in Wanted")
+				}
+				return map[string]string{"good": "good", "bad": "bad"}
+			},
+			Do: func(ctx context.Context, key string) error {
+				if key == "bad" && tries.Add(1) <= 2 {
+					return turns.Take(ctx, func() error { panic("in Do") })
+				}
+				running.Add(1)
+				defer running.Add(-1)
+				<-ctx.Done()
+				return nil
+			},
+		})
+		want := func(keys int32, recovered int) {
+			t.Helper()
+			synctest.Wait()
+			if got := recorder.Summary(); running.Load() != keys || got.Count != recovered {
+				t.Fatalf("%d keys run after %+v, want %d after %d panics", running.Load(), got, keys, recovered)
+			}
+		}
+		want(1, 1)
+		time.Sleep(3 * time.Second) // virtual time
+		want(2, 2)
+		apply(t, s, create("unreadable"))
+		want(2, 3)
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"slipway/internal/panics"
 	"slipway/raftstore/state"
 )
 
@@ -99,6 +100,7 @@ func While(ctx context.Context, s Views, broken func(*state.View) error, work fu
 	own, cancel := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
 	watcher.Go(func() {
+		defer panics.Recover(ctx)
 		for v := range Follow(own, s, 0) {
 			if err := broken(v); err != nil {
 				cancel(err)

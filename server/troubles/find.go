@@ -17,6 +17,8 @@ type Input struct {
 	// Leader is when this server became the leader, and Servers is what it has heard of the others.
 	Leader  time.Time
 	Servers []api.Server
+	// Panics has the recovered panics of each server, by ID.
+	Panics map[string]Panics
 	// Drains is what the nodes report about the drains; see NoteDrains.
 	Drains []Drain
 	// Login is what the login provider has answered last.
@@ -28,6 +30,7 @@ type Input struct {
 // ofRack has the kinds whose troubles belong to no app.
 var ofRack = []func(*search){
 	(*search).servers,
+	(*search).panics,
 	(*search).nodes,
 	(*search).paths,
 	(*search).disks,

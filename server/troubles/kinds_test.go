@@ -390,3 +390,14 @@ func TestBucketIsBehindOrHasLostFiles(t *testing.T) {
 	r.apply(state.RemoveBackupStore{})
 	r.want()
 }
+
+func TestServerHasPanicked(t *testing.T) {
+	r := running(t)
+	servers(r, "s1", "s2")
+	r.in.Panics = map[string]troubles.Panics{"s1": {Count: 2, Last: r.Now(), What: "the call GetApp"}, "s2": {Last: r.Now()}}
+	r.says(r.want("server/s1 panicked", "server/s2 panicked")[0], "the call GetApp", "started: 2", "slipway rack logs")
+	r.in.Servers[1].Status = "silent"
+	r.want("server/s2 away", "server/s1 panicked")
+	r.skip(time.Hour)
+	r.want("server/s2 away")
+}

@@ -63,7 +63,7 @@ func (r *Registry) blobFromPeers(w http.ResponseWriter, req *http.Request, repo,
 		return true
 	}
 
-	f := r.join(repo, hex)
+	f := r.join(req.Context(), repo, hex)
 	defer f.leave()
 	content, err := f.reader(req.Context())
 	if err != nil {

@@ -140,7 +140,7 @@ func (r *Registry) fetchBlob(ctx context.Context, repo, hex string) error {
 	if r.hasBlob(repo, hex) {
 		return nil
 	}
-	f := r.join(repo, hex)
+	f := r.join(ctx, repo, hex)
 	defer f.leave()
 	return f.wait(ctx)
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/panics"
 )
 
 // fetchDir has blobs that are being fetched. It is relative to the root, and nothing else uses it.
@@ -48,7 +49,7 @@ type part struct {
 }
 
 // join returns the transfer of a blob, and starts it if there is none. The caller must call leave.
-func (r *Registry) join(repo, hex string) *transfer {
+func (r *Registry) join(ctx context.Context, repo, hex string) *transfer {
 	key := repo + "@" + hex
 	r.transfersMu.Lock()
 	defer r.transfersMu.Unlock()
@@ -56,13 +57,13 @@ func (r *Registry) join(repo, hex string) *transfer {
 		f.users++
 		return f
 	}
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	f := &transfer{Registry: r, repo: repo, hex: hex, users: 1, cancel: cancel, ended: make(chan struct{}),
 		moved: make(chan struct{})}
 	r.transfers[key] = f
 	go func() { // the last call of leave waits for it
 		defer close(f.ended)
-		err := f.run(ctx)
+		err := panics.Catch(ctx, func() error { return f.run(ctx) })
 		r.transfersMu.Lock()
 		if r.transfers[key] == f {
 			delete(r.transfers, key) // later callers find the blob here, or start again

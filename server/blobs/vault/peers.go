@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/panics"
 )
 
 // Peer is another server of the rack.
@@ -48,7 +49,7 @@ func (s *Store) majority(ctx context.Context, do func(context.Context, Peer) err
 			voters++
 		}
 		go func() {
-			if err := do(calls, p); p.Voter && err != nil {
+			if err := panics.Catch(ctx, func() error { return do(calls, p) }); p.Voter && err != nil {
 				results <- fmt.Errorf("server %s: %w", p.Name, err)
 			} else if p.Voter {
 				results <- nil

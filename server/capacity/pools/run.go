@@ -9,6 +9,7 @@ import (
 
 	"slipway/api"
 	phases "slipway/api/pools"
+	"slipway/internal/panics"
 	"slipway/raftstore/state"
 	step "slipway/server/steps/pools"
 	"slipway/server/term"
@@ -300,10 +301,11 @@ func (t *loop) call(ctx context.Context, f *state.Fleet, act step.Act) {
 	switch {
 	case err != nil:
 	case act.Call == step.Remove:
-		err = cmp.Or(p.Remove(limited, m), step.Lingers(f, id, t.Now()))
+		err = panics.Catch(ctx, func() error { return p.Remove(limited, m) })
+		err = cmp.Or(err, step.Lingers(f, id, t.Now()))
 	default:
 		if m, err = t.Machine(f, id); err == nil {
-			err = p.Add(limited, m)
+			err = panics.Catch(ctx, func() error { return p.Add(limited, m) })
 		}
 	}
 	t.mu.Lock()

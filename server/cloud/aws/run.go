@@ -13,6 +13,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/managed"
+	"slipway/internal/panics"
 	"slipway/raftstore/state"
 	steps "slipway/server/steps/managed"
 	"slipway/server/term"
@@ -245,7 +246,7 @@ func (t *loop) act(ctx context.Context, act steps.Act) bool {
 // call asks AWS to create, change or delete a resource as its record says, and records the answer.
 func (t *loop) call(ctx context.Context, act steps.Act) {
 	a := t.opened.Load()
-	err := t.ask(ctx, a, act)
+	err := panics.Catch(ctx, func() error { return t.ask(ctx, a, act) })
 	if ctx.Err() == nil {
 		for _, cmd := range t.answered(a, act, err) {
 			if !t.propose(ctx, cmd) {

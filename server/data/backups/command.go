@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"slipway/api"
+	"slipway/internal/panics"
 	"slipway/server/data/helper"
 )
 
@@ -16,9 +17,12 @@ func (r *Runner) shell(ctx context.Context, p *api.Process, script string, in io
 	return helper.Shell(ctx, r.cfg.Agents, p, script, in, out)
 }
 
-// shellOf returns the shell of a process, which ends with ctx.
+// shellOf returns the shell of a process, which ends with ctx. It returns a panic as an error, because its callers
+// run it in goroutines.
 func (r *Runner) shellOf(ctx context.Context, p *api.Process) Shell {
-	return func(script string, in io.Reader, out io.Writer) error { return r.shell(ctx, p, script, in, out) }
+	return func(script string, in io.Reader, out io.Writer) error {
+		return panics.Catch(ctx, func() error { return r.shell(ctx, p, script, in, out) })
+	}
 }
 
 // countRows runs a script that writes a line for each table, and returns the numbers of rows.

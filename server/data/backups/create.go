@@ -10,6 +10,7 @@ import (
 	"filippo.io/age"
 
 	"slipway/api"
+	"slipway/internal/panics"
 	"slipway/manifest"
 	"slipway/raftstore/state"
 	"slipway/server/data/helper"
@@ -80,10 +81,12 @@ func (r *Runner) create(ctx context.Context, p *api.Process, b *api.Backup) erro
 	dumped := &counter{}
 	go func() {
 		defer close(written)
-		in.CloseWithError(write(in, key.Recipient(), func(w io.Writer) error {
-			dumped.w = w
-			return r.shell(ctx, p, script, nil, dumped)
-		}, count))
+		in.CloseWithError(panics.Catch(ctx, func() error {
+			return write(in, key.Recipient(), func(w io.Writer) error {
+				dumped.w = w
+				return r.shell(ctx, p, script, nil, dumped)
+			}, count)
+		}))
 	}()
 	b.Digest, b.Size, err = r.cfg.Objects.Put(ctx, &quotaReader{r: file, left: free / 2, free: free}, 1<<62)
 	file.CloseWithError(errors.Join(err, io.ErrClosedPipe))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/panics"
 	"slipway/manifest"
 	"slipway/raftstore/state"
 	"slipway/server/data/helper"
@@ -49,7 +50,7 @@ func (r *Runner) runRestore(ctx context.Context, record *api.VolumeRecord) error
 	case record.Restore.Upgrade != nil:
 		end.Notes, err = r.upgrade(ctx, record)
 	default:
-		err = r.fill(ctx, record)
+		err = panics.Catch(ctx, func() error { return r.fill(ctx, record) })
 	}
 	if err = cmp.Or(err, r.keepsNewest(record)); err != nil {
 		end.Failure = err.Error()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/panics"
 	"slipway/raftstore/state"
 	"slipway/server/blobs/vault"
 	"slipway/server/data/helper"
@@ -103,7 +104,7 @@ func (r *Runner) runBackup(ctx context.Context, asked *api.Backup) error {
 		return r.put(ctx, b)
 	}
 	if b.Digest == "" {
-		if err := r.createWhenServed(ctx, &b); err != nil {
+		if err := panics.Catch(ctx, func() error { return r.createWhenServed(ctx, &b) }); err != nil {
 			b.Status, b.Message, b.Digest = api.BackupFailed, err.Error(), ""
 		} else if err := r.put(ctx, b); err != nil { // so that a new leader only has to verify it
 			return err

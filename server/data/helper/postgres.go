@@ -14,6 +14,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/internal/panics"
 )
 
 // Login is how to log in to Postgres. Parameters are those of the session, such as application_name.
@@ -76,6 +77,7 @@ func dial(ctx context.Context, agents Agents, p *api.Process, port int, gather t
 	context.AfterFunc(ctx, func() { far.Close() })
 	go func() { // ends when either side is closed
 		defer stop()
+		defer panics.Recover(ctx)
 		buf := make([]byte, 32<<10)
 		for {
 			n, err := far.Read(buf)
@@ -86,6 +88,7 @@ func dial(ctx context.Context, agents Agents, p *api.Process, port int, gather t
 	}()
 	go func() { // ends with the stream
 		defer stop()
+		defer panics.Recover(ctx)
 		for {
 			f, err := stream.Recv()
 			if err != nil || f.GetExit() != nil || f.GetFailure() != nil {

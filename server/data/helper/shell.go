@@ -10,6 +10,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/internal/panics"
 )
 
 // stderrMax limits how much of a command's error output is kept, in bytes.
@@ -46,7 +47,7 @@ func Shell(ctx context.Context, agents Agents, p *api.Process, script string, in
 	}
 	if in != nil {
 		go func() { // ends with the stream
-			if err := send(stream, in); err != nil {
+			if err := panics.Catch(ctx, func() error { return send(stream, in) }); err != nil {
 				stop(err)
 			}
 		}()

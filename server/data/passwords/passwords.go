@@ -133,8 +133,9 @@ func hide(text string, logins *api.Logins) string {
 
 // tell is Tell, unless the process knows its logins.
 func (k *keeper) tell(ctx context.Context, r *api.VolumeRecord, p *api.Process, logins *api.Logins) error {
+	wanted := due(r, p)
 	k.mu.Lock()
-	known := k.told[r.ID] == due(r, p)
+	known := k.told[r.ID] == wanted
 	k.mu.Unlock()
 	if known {
 		return nil
@@ -147,7 +148,7 @@ func (k *keeper) tell(ctx context.Context, r *api.VolumeRecord, p *api.Process, 
 	unchanged := r.Password.Number == 1 && r.Password.Phase == api.PasswordFailed // it has only ever had one
 	if err == nil || refused && unchanged {
 		k.mu.Lock()
-		k.told[r.ID] = due(r, p)
+		k.told[r.ID] = wanted
 		k.mu.Unlock()
 	}
 	return err

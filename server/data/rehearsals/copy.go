@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/panics"
 	"slipway/manifest"
 	"slipway/raftstore/state"
 	"slipway/server/data/helper"
@@ -131,7 +132,8 @@ func (r *rehearsal) fill(ctx context.Context, spec *api.ServiceSpec, source, int
 	dumped := make(chan struct{})
 	go func() {
 		defer close(dumped)
-		if err := helper.Shell(ctx, r.Agents, source, tools.Backup, nil, w); err != nil {
+		err := panics.Catch(ctx, func() error { return helper.Shell(ctx, r.Agents, source, tools.Backup, nil, w) })
+		if err != nil {
 			w.CloseWithError(fmt.Errorf("dump it: %w", err))
 		}
 		w.Close()

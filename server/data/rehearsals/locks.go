@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/panics"
 	"slipway/server/data/helper"
 )
 
@@ -90,14 +91,16 @@ func (r *rehearsal) watchLocks(ctx context.Context, p *api.Process, script strin
 	ctx, cancel := context.WithCancelCause(ctx)
 	lines, w := io.Pipe()
 	go func() { // ends with ctx
-		w.CloseWithError(cmp.Or(helper.Shell(ctx, r.Agents, p, script, nil, w), errors.New("the client has ended")))
+		err := panics.Catch(ctx, func() error { return helper.Shell(ctx, r.Agents, p, script, nil, w) })
+		w.CloseWithError(cmp.Or(err, errors.New("the client has ended")))
 	}()
 	var found longest
-	var problem error
+	problem := panics.ErrRecovered // unless the reader gets to its end
 	first, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)
 		defer lines.Close()
+		defer panics.Recover(ctx)
 		scanner := bufio.NewScanner(lines)
 		for scanner.Scan() {
 			before := found.looks

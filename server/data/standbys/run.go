@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/panics"
 	"slipway/raftstore/state"
 	"slipway/server/data/helper"
 	"slipway/server/steps"
@@ -82,6 +83,7 @@ func (d *database) run(ctx context.Context) {
 		}
 		for _, o := range next.Orders {
 			orders.Go(func() {
+				defer panics.Recover(ctx)
 				select {
 				case answers <- answered{o, d.carryOut(ctx, c, o)}:
 				case <-ctx.Done():

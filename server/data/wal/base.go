@@ -12,6 +12,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"slipway/api"
+	"slipway/internal/panics"
 )
 
 const baseScript = `export PGPASSWORD="$POSTGRES_PASSWORD" PGHOST="${PGHOST:-127.0.0.1}" PGUSER="$POSTGRES_USER"
@@ -70,7 +71,7 @@ func (f *flow) putBase(ctx context.Context, b *base, write func(io.Writer) error
 		return err
 	}
 	files := &meter{limit: 1 << 62}
-	err = pipe(func(w io.Writer) error {
+	err = pipe(ctx, func(w io.Writer) error {
 		z, err := zstd.NewWriter(&meter{w: w, limit: room / 2}, zstd.WithEncoderLevel(zstd.SpeedFastest))
 		if err != nil {
 			return err
@@ -102,13 +103,13 @@ func (m *meter) Write(p []byte) (int, error) {
 }
 
 // pipe lets read have what write writes, and returns when both have ended. The error is that of the first to fail.
-func pipe(write func(io.Writer) error, read func(io.Reader) error) error {
+func pipe(ctx context.Context, write func(io.Writer) error, read func(io.Reader) error) error {
 	r, w := io.Pipe()
 	first := make(chan error, 2)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		err := write(w)
+		err := panics.Catch(ctx, func() error { return write(w) })
 		first <- err
 		w.CloseWithError(err)
 	}()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/panics"
 	"slipway/server/term"
 )
 
@@ -66,7 +67,10 @@ func openBinlog(ctx context.Context, a archive, db target, o origin) (_ *binlog,
 		in.CloseWithError(context.Cause(ctx))
 		out.CloseWithError(context.Cause(ctx))
 	})
-	go func() { hangUp(cmp.Or(db.shell(ctx, db.mysql.Tail, in, out), errStreamEnded)) }()
+	go func() {
+		defer panics.Recover(ctx)
+		hangUp(cmp.Or(db.shell(ctx, db.mysql.Tail, in, out), errStreamEnded))
+	}()
 	b := &binlog{
 		flow: flow{archive: a, done: make(chan struct{})}, db: db, tasks: make(chan binlogTask),
 		questions: questions, answers: bufio.NewReader(answers), hangUp: hangUp,

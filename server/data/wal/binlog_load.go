@@ -76,7 +76,7 @@ func (a archive) loadDump(ctx context.Context, r reach, into target) (func(api.P
 			"the data of that time had another name for the database or its user; restore into one with the same login")
 	}
 	var at snapshot
-	err := pipe(func(w io.Writer) error { return a.copyBase(ctx, r.base, io.MultiWriter(w, &at)) },
+	err := pipe(ctx, func(w io.Writer) error { return a.copyBase(ctx, r.base, io.MultiWriter(w, &at)) },
 		func(dump io.Reader) error { return into.shell(ctx, into.mysql.Rehearse, dump, nil) })
 	return func(p api.Point, proof bool) error {
 		if err := a.replayBinlog(ctx, r, at, p, into, proof); err != nil || !proof {
@@ -116,7 +116,7 @@ func (a archive) replayBinlog(ctx context.Context, r reach, at snapshot, p api.P
 	case proof:
 		script = into.mysql.TryReplay
 	}
-	err = pipe(func(w io.Writer) error {
+	err = pipe(ctx, func(w io.Writer) error {
 		_, err := io.WriteString(w, binlogMagic)
 		return cmp.Or(err, copySpans(w, a.readRun(ctx, r.run, files[0].at, cut.to), files[0].at, spans))
 	}, func(events io.Reader) error { return into.shell(ctx, script, events, nil) })

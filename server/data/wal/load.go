@@ -114,7 +114,7 @@ func (a archive) unpack(ctx context.Context, b *base, into target) error {
 			"the data of that time are those of Postgres %s, and the image has Postgres %s; add a database with the image of that time to the manifest, and restore with --to",
 			words.Replace(b.flavour), words.Replace(flavour))
 	}
-	return pipe(func(w io.Writer) error { return a.copyBase(ctx, b, w) }, func(r io.Reader) error {
+	return pipe(ctx, func(w io.Writer) error { return a.copyBase(ctx, b, w) }, func(r io.Reader) error {
 		err := into.shell(ctx, fmt.Sprintf("stays=%t\n%s", into.stays, unpackScript), r, nil)
 		if _, exited := errors.AsType[*helper.ExitError](err); exited {
 			// tar can stumble over damage before the checksum at the end shows it. Then pipe returns that error.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/panics"
 	"slipway/manifest"
 	"slipway/raftstore/state"
 	"slipway/server/data/helper"
@@ -97,24 +98,33 @@ func (r *Runner) databases(v *state.View) map[api.VolumeID]*api.VolumeRecord {
 
 // keep is the keeper of a database, until ctx ends.
 func (r *Runner) keep(ctx context.Context, record *api.VolumeRecord) error {
+	k := r.addKeeper(record)
+	var loops sync.WaitGroup
+	for _, loop := range []func(context.Context){k.follow, k.runChores, k.runMarks} {
+		loops.Go(func() {
+			defer panics.Recover(ctx)
+			loop(ctx)
+		})
+	}
+	loops.Wait()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.keepers, record.ID)
+	return nil
+}
+
+// addKeeper registers a new keeper that has seen the newest state.
+func (r *Runner) addKeeper(record *api.VolumeRecord) *keeper {
 	k := newKeeper(r, record)
 	r.mu.Lock()
+	defer r.mu.Unlock()
 	v := r.cfg.Store.View()
 	if now, ok := v.Volume(record.App, record.ID); ok {
 		record = now
 	}
 	k.see(v, record)
 	r.keepers[record.ID] = k
-	r.mu.Unlock()
-	var loops sync.WaitGroup
-	loops.Go(func() { k.follow(ctx) })
-	loops.Go(func() { k.runChores(ctx) })
-	loops.Go(func() { k.runMarks(ctx) })
-	loops.Wait()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.keepers, record.ID)
-	return nil
+	return k
 }
 
 // keeper returns the keeper of a database; nil for none.

@@ -12,12 +12,13 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/panics"
 )
 
 // sendWAL puts the WAL that leads from a base backup to a point into a target. It returns where the last record begins
 // that the point has.
 func (a archive) sendWAL(ctx context.Context, r reach, p api.Point, into target) (last lsn, err error) {
-	err = pipe(func(w io.Writer) error {
+	err = pipe(ctx, func(w io.Writer) error {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		end := lsn(cmp.Or(p.Position.LSN, math.MaxUint64))
@@ -93,6 +94,7 @@ func (a archive) readRun(ctx context.Context, r *run, from, to lsn) *runReader {
 	queue := make(chan chan fetched, readAhead)
 	go func() {
 		defer close(queue)
+		defer panics.Recover(ctx)
 		for _, p := range r.parts {
 			if p.to <= from || p.from >= to {
 				continue
@@ -104,10 +106,14 @@ func (a archive) readRun(ctx context.Context, r *run, from, to lsn) *runReader {
 				return
 			}
 			go func() {
-				wal, err := a.getPiece(ctx, p.piece)
-				if err == nil {
-					wal = wal[max(p.from, from)-p.start : min(p.to, to)-p.start]
-				}
+				var wal []byte
+				err := panics.Catch(ctx, func() error {
+					whole, err := a.getPiece(ctx, p.piece)
+					if err == nil {
+						wal = whole[max(p.from, from)-p.start : min(p.to, to)-p.start]
+					}
+					return err
+				})
 				result <- fetched{wal, p.through, err}
 			}()
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"slipway/api"
+	"slipway/internal/panics"
 )
 
 const (
@@ -105,7 +106,7 @@ func (s *stream) run(ctx context.Context, report func(error)) error {
 	defer close(s.done)
 	defer s.conn.Conn().Close()
 	messages := make(chan message, 16)
-	go s.receive(messages)
+	panics.Go(ctx, func() { s.receive(messages) })
 	tick := time.NewTicker(pieceEvery)
 	defer tick.Stop()
 	for heard := time.Now(); ; {

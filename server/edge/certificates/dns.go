@@ -19,6 +19,7 @@ import (
 	"github.com/go-acme/lego/v4/challenge/dns01"
 
 	"slipway/api"
+	"slipway/internal/panics"
 	"slipway/server/edge/domains"
 )
 
@@ -136,7 +137,7 @@ func (p *zoneProvider) Remove(ctx context.Context, host, token, answer string) e
 // within runs a function that knows no context.
 func within(ctx context.Context, f func() error) error {
 	done := make(chan error, 1)
-	go func() { done <- f() }()
+	go func() { done <- panics.Catch(ctx, f) }()
 	select {
 	case err := <-done:
 		return err

@@ -17,6 +17,7 @@ import (
 
 	"slipway/api"
 	"slipway/internal/durable"
+	"slipway/internal/panics"
 	"slipway/internal/templates"
 )
 
@@ -53,7 +54,11 @@ func (s *Store) Templates(ctx context.Context, c api.Catalogue) ([]api.Template,
 		return known.templates, known.err
 	}
 	done := s.fetches.DoChan(fmt.Sprint(c), func() (any, error) {
-		all, err := s.load(context.WithoutCancel(ctx), c)
+		var all []api.Template
+		err := panics.Catch(ctx, func() (err error) { // DoChan would raise a panic again where nobody can recover it
+			all, err = s.load(context.WithoutCancel(ctx), c)
+			return err
+		})
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.read == nil {

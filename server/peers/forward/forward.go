@@ -22,6 +22,7 @@ import (
 	"slipway/api"
 	"slipway/api/machine"
 	"slipway/api/pb"
+	"slipway/internal/panics"
 )
 
 const (
@@ -168,6 +169,7 @@ func (f *Forwarder) Stream(srv any, in grpc.ServerStream, info *grpc.StreamServe
 		return err
 	}
 	go func() {
+		defer panics.Recover(ctx)
 		for {
 			request := m.in.New().Interface()
 			if err := in.RecvMsg(request); err != nil {
