@@ -3,6 +3,7 @@ package bubble
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -261,6 +262,9 @@ func (o observer) Watch(ctx context.Context, a *api.Assignment, _ string, starte
 	last := api.HealthUnknown
 	for n := 0; ctx.Err() == nil; n++ {
 		r := api.ProbeResult{Kind: health.KindHealth, Target: "GET /", At: time.Now(), Error: b.answer(time.Since(started))}
+		if a.Spec.Startup != nil && last != api.HealthHealthy {
+			h.Step(api.ProbeResult{Kind: health.KindStartup, At: r.At, Error: r.Error})
+		}
 		if v := h.Step(r); v.Health != last {
 			last = v.Health
 			report(agent.HealthStatus{Health: v.Health, Probe: v.Probe, StopReason: v.StopReason})
@@ -298,6 +302,9 @@ func (b builder) Build(_ context.Context, a *api.Assignment) (map[api.ServiceNam
 	log.Write(logfmt.Stdout, time.Now(), []byte("mirrored\n"))
 	out := map[api.ServiceName]api.Image{}
 	for _, s := range a.Build.Services {
+		if s.Image == brokenImage {
+			return nil, errors.New("RUN false: exit code 1")
+		}
 		image := api.Image{Repository: string(a.App), Digest: fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(s.Image)))}
 		for _, m := range b.m.rack.machines {
 			m.engine.AddImage(image.Ref(), fake.Image{Program: program, Info: runtime.ImageInfo{Entrypoint: []string{"/app"}, Size: api.MiB}, PullTime: 200 * time.Millisecond})
@@ -306,3 +313,6 @@ func (b builder) Build(_ context.Context, a *api.Assignment) (map[api.ServiceNam
 	}
 	return out, nil
 }
+
+// brokenImage is the image whose builds fail.
+const brokenImage = "does-not-build"

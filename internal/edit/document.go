@@ -98,6 +98,23 @@ func find(in *yaml.Node, key string) *yaml.Node {
 	return nil
 }
 
+// lookUp returns the value below a path of keys, or nil. It follows aliases and merge keys, so the value may be shared
+// and must not be changed.
+func lookUp(n *yaml.Node, keys ...string) *yaml.Node {
+	for _, key := range keys {
+		var entries map[string]yaml.Node
+		if n.Decode(&entries) != nil {
+			return nil
+		}
+		value, ok := entries[key]
+		if !ok {
+			return nil
+		}
+		n = cmp.Or(value.Alias, &value)
+	}
+	return n
+}
+
 func set(in *yaml.Node, key string, value *yaml.Node) {
 	if i := slices.Index(names(in), key); i >= 0 {
 		value.LineComment, in.Content[2*i+1] = in.Content[2*i+1].LineComment, value

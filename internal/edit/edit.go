@@ -111,13 +111,17 @@ func (d *document) change(c api.ManifestChange) error {
 func (d *document) addResource(name, kind string) error {
 	resources := d.table(d.root, "resources")
 	if find(resources, name) != nil {
-		return api.Errorf(api.CodeConflict, "the manifest has a resource %s already; give the new one another name", name)
+		return resourceExists(name)
 	}
 	set(d.table(resources, name), "type", text(kind))
 	for _, service := range names(find(d.root, "services")) {
 		d.add(d.table(find(d.root, "services"), service), "resources", name)
 	}
 	return nil
+}
+
+func resourceExists(name string) error {
+	return api.Errorf(api.CodeConflict, "the manifest has a resource %s already; give the new one another name", name)
 }
 
 // setPort also chooses the health check of a service that had no port: nobody knows whether it has a page at /.

@@ -93,8 +93,13 @@ func TestLines(t *testing.T) {
 	if want := "    resources: [database, redis]\n    volumes: [/data, /cache]\n"; !strings.Contains(got, want) {
 		t.Errorf("lists lose what they have (%v):\n%s", err, got)
 	}
-	got, err = edit.ComposeLines(services, func(kind string) string { return kind + ":8" }, redis)
-	if want := "services:\n  redis:\n    image: redis:8\n"; got != want {
+	got, err = edit.Lines("x-all: &all {resources: [database]}\nservices: {web: {<<: *all}}", services, redis)
+	if !strings.Contains(got, "resources: [database, redis]") {
+		t.Errorf("a list behind an anchor loses what it has (%v):\n%s", err, got)
+	}
+	got, err = edit.ComposeLines("services: {web: {image: app}}", services, redis, api.ManifestChange{Kind: api.SetImage, Image: "b"})
+	if want := "services:\n  web:\n    image: b\nx-slipway:\n  services:\n    web:\n      resources: [redis]\n" +
+		"  resources:\n    redis:\n      type: redis\n"; got != want {
 		t.Errorf("%v:\n%s", err, got)
 	}
 }

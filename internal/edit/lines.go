@@ -5,6 +5,7 @@ import (
 	"path"
 	"slices"
 	"strconv"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 
@@ -19,10 +20,18 @@ func Lines(manifest string, services []api.ServiceName, changes ...api.ManifestC
 		return lines(services, changes, (*document).change)
 	}
 	return lines(services, changes, func(d *document, c api.ManifestChange) error {
-		err := d.change(c)
+		err := cmp.Or(old.checkNew(c), d.change(c))
 		d.keepLists(old)
 		return err
 	})
+}
+
+// checkNew refuses a resource whose name is in use. Its lines would replace the resource that has the data.
+func (d *document) checkNew(c api.ManifestChange) error {
+	if name := string(ResourceName(c)); c.Kind == api.AddResource && lookUp(d.root, "resources", name) != nil {
+		return resourceExists(name)
+	}
+	return nil
 }
 
 // keepLists puts what the lists of services have in an old manifest before what the document adds to them.
@@ -30,7 +39,7 @@ func (d *document) keepLists(old *document) {
 	services := find(d.root, "services")
 	for _, name := range names(services) {
 		for _, key := range []string{"resources", "volumes"} {
-			list, had := find(find(services, name), key), find(find(find(old.root, "services"), name), key)
+			list, had := find(find(services, name), key), lookUp(old.root, "services", name, key)
 			if list == nil || had == nil || had.Kind != yaml.SequenceNode {
 				continue
 			}
@@ -42,16 +51,49 @@ func (d *document) keepLists(old *document) {
 	}
 }
 
-// ComposeLines is Lines for a Compose file. image returns that of a type of resource.
-func ComposeLines(
-	services []api.ServiceName, image func(kind string) string, changes ...api.ManifestChange,
-) (string, error) {
-	return lines(services, changes, func(d *document, c api.ManifestChange) error { return d.compose(c, image) })
+// composeExtension is the key under which a Compose file has keys of the manifest.
+const composeExtension = "x-slipway"
+
+// FromCompose reports whether a manifest was converted from a Compose file, which may have any name. file is the name
+// that its build has recorded. A converted manifest that was saved as slipway.yml is an ordinary one.
+func FromCompose(file, manifest string) bool {
+	base := path.Base(file)
+	saved := !strings.Contains(base, "compose") && (strings.Contains(base, "slipway") || strings.Contains(base, "convox"))
+	return !saved && strings.Contains(manifest, "\nx-compose:")
+}
+
+// ComposeLines is Lines for the Compose file that a manifest was converted from. Resources go under x-slipway, where
+// every type gets its volume, password and backups, and services get its URL.
+func ComposeLines(manifest string, services []api.ServiceName, changes ...api.ManifestChange) (string, error) {
+	var resources, others []api.ManifestChange
+	for _, c := range changes {
+		if c.Kind == api.AddResource {
+			resources = append(resources, c)
+		} else {
+			others = append(others, c)
+		}
+	}
+	out, err := lines(services, others, (*document).compose)
+	if err != nil || len(resources) == 0 {
+		return out, err
+	}
+	added, err := Lines(manifest, services, resources...)
+	if err != nil {
+		return "", err
+	}
+	out += composeExtension + ":\n"
+	for line := range strings.Lines(added) {
+		out += "  " + line
+	}
+	return out, nil
 }
 
 func lines(
 	services []api.ServiceName, changes []api.ManifestChange, change func(*document, api.ManifestChange) error,
 ) (string, error) {
+	if len(changes) == 0 {
+		return "", nil
+	}
 	d, _ := parse("") // it is valid
 	all := d.table(d.root, "services")
 	for _, name := range services {
@@ -74,27 +116,12 @@ func lines(
 	return d.write()
 }
 
-// passwords are the variables without which the image of a database does not start.
-var passwords = map[string]string{
-	"postgres": "POSTGRES_PASSWORD", "postgis": "POSTGRES_PASSWORD", "mysql": "MYSQL_ROOT_PASSWORD",
-	"mariadb": "MARIADB_ROOT_PASSWORD",
-}
-
-func (d *document) compose(c api.ManifestChange, image func(kind string) string) error {
+func (d *document) compose(c api.ManifestChange) error {
 	_, service, err := d.service(c.Service, false)
 	if err != nil {
 		return err
 	}
-	switch all := find(d.root, "services"); c.Kind {
-	case api.AddResource:
-		name := string(ResourceName(c))
-		if slices.Contains(names(all), name) {
-			return api.Errorf(api.CodeConflict, "there is a service %s already; give the new one another name", name)
-		}
-		set(d.table(all, name), "image", text(image(c.Type)))
-		if variable := passwords[c.Type]; variable != "" {
-			d.add(d.table(all, name), "environment", variable)
-		}
+	switch c.Kind {
 	case api.AddVariables:
 		for _, name := range c.Variables {
 			d.add(service, "environment", name)

@@ -3,6 +3,7 @@ package control
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -241,16 +242,25 @@ func linesFor(v *state.View, a *api.App, file string, changes []api.ManifestChan
 		}
 	}
 	out := api.ManifestResult{File: file}
-	if strings.Contains(file, "compose") {
-		out.Lines, err = edit.ComposeLines(services, defaultImage, changes...)
+	if edit.FromCompose(file, b.Manifest) {
+		out.Lines, err = edit.ComposeLines(b.Manifest, services, changes...)
 	} else {
 		out.Lines, err = edit.Lines(b.Manifest, services, changes...)
 	}
-	return out, err
+	return out, cmp.Or(err, checkAdded(b.Manifest, changes))
 }
 
-func defaultImage(kind string) string {
-	t, _ := manifest.TypeOf(kind) // it was checked
-	i := slices.IndexFunc(t.Options, func(o manifest.Option) bool { return o.Name == "image" })
-	return t.Options[i].Default
+// checkAdded refuses new resources that would make a valid manifest invalid, for example by their names.
+func checkAdded(text string, changes []api.ManifestChange) error {
+	options := manifest.Options{SkipRequired: true, AllowPrivileged: true}
+	added := slices.DeleteFunc(slices.Clone(changes), func(c api.ManifestChange) bool { return c.Kind != api.AddResource })
+	changed, err := edit.Apply(text, added...)
+	if _, before := manifest.Load(text, options); err != nil || before != nil {
+		return nil // it has anchors or needs its variables, so only a deployment can check it
+	}
+	_, err = manifest.Load(changed, options)
+	if problems, ok := errors.AsType[*manifest.Problems](err); ok {
+		return api.Errorf(api.CodeInvalid, "the resource cannot be added: %s", problems.List[0].Message)
+	}
+	return err
 }
