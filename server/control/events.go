@@ -3,8 +3,6 @@ package control
 import (
 	"context"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"google.golang.org/grpc"
@@ -100,23 +98,7 @@ func (s *Server) past(ctx context.Context, v *state.View, r *pb.EventsRequest) (
 	return out
 }
 
-// includesEvent reports whether an event was asked for, and the caller may see it. Only administrators see events about
-// tokens.
+// includesEvent reports whether an event was asked for, and the caller may see it.
 func (s *Server) includesEvent(ctx context.Context, v *state.View, r *pb.EventsRequest, e *api.Event) bool {
-	switch {
-	case r.GetApp() != "" && string(e.App) != r.GetApp():
-		return false
-	case e.Type == "app.purged": // another app may have the name by now
-		_, limited := s.limitedToken(ctx, v)
-		return !limited && s.cfg.Callers.Visible(ctx, e.App)
-	case strings.HasPrefix(e.Type, "team."):
-		t, limited := s.limitedToken(ctx, v)
-		team, exists := v.Team(api.TeamName(e.Object))
-		return !limited || exists && slices.Contains(t.Teams, team.Name) && !e.At.Before(team.Created)
-	case e.App != "":
-		return s.spans(ctx, v, e.App).Contain(e.At)
-	}
-	forAdmins := strings.HasPrefix(e.Type, "token.") || strings.HasPrefix(e.Type, "channel.") ||
-		strings.HasPrefix(e.Type, "login.")
-	return !forAdmins || s.cfg.Callers.IsAdmin(ctx)
+	return (r.GetApp() == "" || string(e.App) == r.GetApp()) && s.maySeeEvent(ctx, v, e)
 }

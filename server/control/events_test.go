@@ -78,3 +78,16 @@ func TestEventsBeginOnceAServerHasCaughtUp(t *testing.T) {
 		t.Errorf("events %q, want %q", stream.got, want)
 	}
 }
+
+// TestANewKindOfEventIsOnlyForAdmins until somebody decides who else may see it.
+func TestANewKindOfEventIsOnlyForAdmins(t *testing.T) {
+	store := updates{newFixture(t), []raftstore.Update{{Events: []api.Event{
+		{Index: 100, Type: "invention.made"}, {Index: 100, Type: "token.created"}, {Index: 100, Type: "node.down"},
+	}}}}
+	s := control.New(control.Config{Store: store, Callers: &caller{}, Scheduler: server.Planner{}, Now: func() time.Time { return now }})
+	stream := &eventStream{ctx: t.Context()}
+	_ = s.Events(&pb.EventsRequest{}, stream) // ends with the updates
+	if want := []string{"node.down"}; !slices.Equal(stream.got, want) {
+		t.Errorf("events %q, want %q", stream.got, want)
+	}
+}
