@@ -54,6 +54,10 @@ type App struct {
 	Held *Held `json:"held,omitempty" since:"13"`
 	// Rename is set while the rack gives it another name.
 	Rename *Rename `json:"rename,omitempty" since:"13"`
+	// Folder names the app's own folder of secrets if a rename has separated it from Name. NoFolder means that the app
+	// has no folder of its own. See OwnFolder.
+	Folder   AppName `json:"folder,omitzero" since:"14"`
+	NoFolder bool    `json:"no_folder,omitzero" since:"14"`
 }
 
 // Rename is a change of the name of an app. The app stops, gets the name, and starts again if it was running.

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -37,9 +38,20 @@ func ReadStoreReference(value string) (StoreReference, error) {
 	return StoreReference{parts[1], parts[2]}, nil
 }
 
-// Folders returns the paths in a secret store that deployers of an app may use.
+// OwnFolder returns the name of the app's folder below "slipway/" in secret stores and at AWS, or "" if it has none.
+func (a *App) OwnFolder() AppName {
+	if a.NoFolder {
+		return ""
+	}
+	return cmp.Or(a.Folder, a.Name)
+}
+
+// Folders returns the paths in secret stores and at AWS that deployers of an app may use.
 func (a *App) Folders() []string {
-	folders := []string{"slipway/" + string(a.Name) + "/"}
+	var folders []string
+	if own := a.OwnFolder(); own != "" {
+		folders = append(folders, "slipway/"+string(own)+"/")
+	}
 	if a.Team != "" {
 		folders = append(folders, "slipway-teams/"+string(a.Team)+"/")
 	}

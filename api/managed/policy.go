@@ -143,7 +143,8 @@ func (p partition) others() []Statement {
 			"sqs:SetQueueAttributes", "sqs:TagQueue",
 		}, p.arns("sqs:*:*:"+own)),
 		allow("SlipwayValues", []string{"secretsmanager:GetSecretValue", "ssm:GetParameters"},
-			p.arns("secretsmanager:*:*:secret:"+valuesFolder+"/*", "ssm:*:*:parameter/"+valuesFolder+"/*")),
+			p.arns("secretsmanager:*:*:secret:"+valuesFolder+"/*", "ssm:*:*:parameter/"+valuesFolder+"/*",
+				"secretsmanager:*:*:secret:"+teamsFolder+"/*", "ssm:*:*:parameter/"+teamsFolder+"/*")),
 		allow("SlipwayTopics", []string{"sns:CreateTopic", "sns:DeleteTopic", "sns:Subscribe", "sns:TagResource"},
 			p.arns("sns:*:*:"+own)),
 	}

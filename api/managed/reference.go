@@ -67,14 +67,20 @@ func (r Reference) Region() string {
 	return secretRule.FindStringSubmatch(r.Name)[2]
 }
 
-// OwnedBy reports whether the name says that the value is for an app. Whoever may deploy the app may then use it.
-func (r Reference) OwnedBy(app api.AppName) bool {
-	own := valuesFolder + "/" + string(app) + "/"
+// OwnedBy reports whether the value is in the folder that is named after an app. That alone gives the app no right to
+// the value: see api.App.Folders.
+func (r Reference) OwnedBy(app api.AppName) bool { return r.In(valuesFolder + "/" + string(app) + "/") }
+
+// In reports whether the value is in a folder, such as "slipway/shop/".
+func (r Reference) In(folder string) bool {
 	if r.Secret {
-		return strings.HasPrefix(secretRule.FindStringSubmatch(r.Name)[3], own)
+		return strings.HasPrefix(secretRule.FindStringSubmatch(r.Name)[3], folder)
 	}
-	return strings.HasPrefix(r.Name, "/"+own)
+	return strings.HasPrefix(r.Name, "/"+folder)
 }
 
-// valuesFolder begins the names of values that the rack may read with the rights of LeastPolicy.
-const valuesFolder = "slipway"
+// These begin the names of values that the rack may read with the rights of LeastPolicy.
+const (
+	valuesFolder = "slipway"
+	teamsFolder  = "slipway-teams"
+)

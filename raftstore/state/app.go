@@ -77,6 +77,7 @@ func (c *change) createApp(cmd CreateApp) *api.Error {
 		return err
 	}
 	a.Created, a.NextRelease, a.Volumes = c.at, 1, c.volumeDirFor(a.Name)
+	a.NoFolder = c.Format() >= FormatV05 && !c.getsFolder(&a)
 	c.saveApp(a)
 	c.bindNewApp(&a)
 	c.event("app.created", a.Name, string(a.Name), "")

@@ -195,6 +195,9 @@ func (cmd RenameApp) changeApp(c *change) *api.Error {
 	c.eraseApp(r.from)
 	c.markSucceeded(r.to)
 	a.Name, a.Volumes, a.Returned = r.to, VolumeDir(&old), c.at
+	if c.Format() >= FormatV05 {
+		a.Folder = old.OwnFolder()
+	}
 	if !a.Rename.Start {
 		a.Rename = nil
 	}

@@ -75,9 +75,9 @@ func (s *Server) readReference(ctx context.Context, v *state.View, a *api.App, t
 		return "", api.Errorf(api.CodeConflict,
 			"the rack has format %d, and references need format %d; finish the upgrade first: slipway rack upgrade", v.Format(),
 			state.FormatNotes)
-	case !ref.OwnedBy(a.Name) && !s.cfg.Callers.IsAdmin(ctx) && !s.reachesReference(ctx, v, c, text):
-		return "", api.Errorf(api.CodeDenied,
-			"only an admin may use %s here; deployers may use names that begin with slipway/%s/", text, a.Name)
+	case !slices.ContainsFunc(foldersAtAWS(a), ref.In) && !s.cfg.Callers.IsAdmin(ctx) &&
+		!s.reachesReference(ctx, v, c, text):
+		return "", outsideFolders(text, "names", foldersAtAWS(a))
 	}
 	secret, err := s.secrets.Cloud(c)
 	if err != nil {

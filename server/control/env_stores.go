@@ -45,32 +45,6 @@ func (s *Server) readStores(ctx context.Context, r *pb.SetEnvRequest, req reques
 	return nil
 }
 
-// checkStoreUse returns an error unless the caller may give a value in a secret store to an app. An app may keep one
-// that it has, and so may its clones and its previews.
-func (s *Server) checkStoreUse(ctx context.Context, v *state.View, a *api.App, reference string) error {
-	ref, err := api.ReadStoreReference(reference)
-	if err != nil || s.cfg.Callers.IsAdmin(ctx) {
-		return err
-	}
-	owner := a
-	if a.Preview != nil {
-		owner, _ = v.App(a.Preview.App)
-	}
-	if owner == nil {
-		owner = a
-	}
-	if slices.ContainsFunc(owner.Folders(), func(folder string) bool { return strings.HasPrefix(ref.Path, folder) }) {
-		return nil
-	}
-	for _, user := range v.AppsSharing(state.SharedKey{Reference: reference}) {
-		if user.Name == owner.Name || user.Name == a.Origin && user.Created.Before(a.Created) {
-			return nil
-		}
-	}
-	return api.Errorf(api.CodeDenied, "only an admin may use %s here; deployers may use paths that begin with %s",
-		reference, strings.Join(owner.Folders(), " or "))
-}
-
 // readStore reads a value from its store, and keeps it if it is new.
 func (s *Server) readStore(ctx context.Context, req request, reference string) error {
 	ref, err := api.ReadStoreReference(reference)

@@ -334,6 +334,9 @@ func (s *Server) setCommitVariables(
 	if _, exists := v.Build(run.Build); exists || len(set) == 0 {
 		return nil
 	}
+	if err := s.checkStoreUses(ctx, run.Target, set); err != nil { // checkBuild resolves the references
+		return err
+	}
 	if _, _, err := s.checkBuild(ctx, r, run.Build, set); err != nil {
 		return err
 	}
