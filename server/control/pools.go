@@ -91,8 +91,13 @@ func (s *Server) PutPool(ctx context.Context, r *pb.PutPoolRequest) (*pools.Pool
 	if err != nil {
 		return nil, err
 	}
-	all := s.pools(v)
-	return document(all[slices.IndexFunc(all, func(one pools.Pool) bool { return one.Name == p.Name })], nil)
+	for _, pool := range s.pools(v) {
+		if pool.Name == p.Name {
+			return &pool, nil
+		}
+	}
+	// The request has removed the last setting of a pool without nodes.
+	return &pools.Pool{Pool: api.Pool{Name: p.Name, Strategy: api.BinPack}}, nil
 }
 
 // setTargets sets the target groups that get the nodes of a pool.
