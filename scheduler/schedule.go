@@ -183,6 +183,10 @@ func (r *run) counted(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reaso
 		waiting.restart(missing, why)
 		return
 	}
+	if d.repairComesFirst(w.Release, running) {
+		waiting.hold(missing, "the previous release gets its missing copies first")
+		return
+	}
 	var nodes *search
 	for slot := range freeSlots(running, w.Count) {
 		h := d.historyOf(w.Release, slot)

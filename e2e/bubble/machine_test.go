@@ -43,6 +43,7 @@ type machine struct {
 	stop     func() // stops the agent; nil while none runs
 	line     line
 	mounts   sync.Map // of each container that was created, by the ID of its process
+	sick sync.Map // has the IDs of the processes that fail their health check for now
 }
 
 // line is the network connection of a machine. Its zero value holds nothing back.
@@ -262,6 +263,9 @@ func (o observer) Watch(ctx context.Context, a *api.Assignment, _ string, starte
 	last := api.HealthUnknown
 	for n := 0; ctx.Err() == nil; n++ {
 		r := api.ProbeResult{Kind: health.KindHealth, Target: "GET /", At: time.Now(), Error: b.answer(time.Since(started))}
+		if _, sick := o.m.sick.Load(a.Process); sick {
+			r.Error = "answered 500 Internal Server Error"
+		}
 		if a.Spec.Startup != nil && last != api.HealthHealthy {
 			h.Step(api.ProbeResult{Kind: health.KindStartup, At: r.At, Error: r.Error})
 		}

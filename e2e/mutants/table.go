@@ -144,6 +144,8 @@ var Mutants = []Mutant{
 		scenario("TestNodeLossMovesCopies")},
 	{"drain everything at once", "server/steps/rollout/want.go", "keep := min(wantOld, t.staleReady)",
 		"keep := 0 * min(wantOld, t.staleReady)", scenario("TestDrainKeepsTheMinimum")},
+	{"the serving release only shrinks", "server/steps/rollout/serving.go", "min(old[i].Count+needed, limit)",
+		"min(old[i].Count, limit)", Finder{"./server", "TestTheServingReleaseIsRepaired"}},
 	{"run at a time of its own", "server/steps/timers/step.go", "cmd.Due = schedule.Last(in.Now.Add(time.Nanosecond));",
 		"cmd.Due = in.Now;", scenario("TestTimersRunOnceForEachTime")},
 	{"forget what was due while nobody led", "server/steps/timers/step.go", "t.Next.IsZero() {",

@@ -15,7 +15,8 @@ import (
 const (
 	// startMax is how long a copy may take to become ready, beyond the grace of its checks. Deployments wait as long.
 	startMax = 5 * time.Minute
-	// downMax is that for a database of the active release. It has served before, so its start is an outage.
+	// downMax is that for a database of the active release, and for a service whose last copy was stopped for its
+	// successor. Both have served before, so their start is an outage.
 	downMax = time.Minute
 	// placeMax is how long the scheduler may take to replace a copy that was stopped. backoffMax is the same for one that
 	// has crashed while others serve.
@@ -49,22 +50,22 @@ func (s *search) services(a *api.App) {
 	}
 }
 
-// service returns a service; false if it is meant to have no copy, now or after the deployment in progress.
+// service returns a service; false if it is meant to have no copy, or the deployment in progress has ended it.
 func (s *search) service(a *api.App, spec *api.ServiceSpec) (*service, bool) {
 	key := api.ServiceKey{App: a.Name, Service: spec.Name}
 	x := &service{app: a, spec: spec, want: steps.Wanted(s.v, a.Name, spec).Count, record: &api.Service{}}
+	if record, ok := s.v.Service(key); ok {
+		x.record = record
+	}
 	if d, ok := s.v.Deployment(a.Deployment); ok {
 		x.deploying, x.deployed = !d.Status.Ended(), latest(d.Created, d.Ended)
 		if d.Release != a.Release {
 			x.tried = d.Release
 		}
-		if next, stays := s.v.Spec(d.Release, spec.Name); d.Status == api.DeployRunning &&
+		if next, stays := s.v.Spec(d.Release, spec.Name); d.Status == api.DeployRunning && len(x.record.Want) == 0 &&
 			(!stays || steps.Wanted(s.v, a.Name, next).Count == 0) {
 			return nil, false
 		}
-	}
-	if record, ok := s.v.Service(key); ok {
-		x.record = record
 	}
 	x.census = s.census(key)
 	return x, x.want > 0
@@ -149,6 +150,8 @@ func (s *search) missing(x *service) (since time.Time, evidence []string, missin
 		return lastEnd, []string{waits}, true
 	case x.starting != nil && s.Now.Sub(x.starting.Created) > patience(x.spec):
 		return x.starting.Created, unready(x.starting), true
+	case x.awaitsSuccessor() && s.Now.Sub(lastEnd) > downMax:
+		return lastEnd, unready(x.starting), true
 	case !x.leaving.IsZero() && x.spec.Database() != "":
 		return x.leaving, []string{waits}, s.Now.Sub(x.leaving) > downMax
 	case !x.leaving.IsZero(): // the successor of a singleton waits for it
@@ -165,6 +168,18 @@ func (s *search) missing(x *service) (since time.Time, evidence []string, missin
 // broke reports whether the last thing that happened to the copies is that one crashed or was lost.
 func (x *service) broke() bool {
 	return x.last != nil && x.last.Desired == api.DesiredRun && !x.leaving.After(ended(x.last))
+}
+
+// awaitsSuccessor reports whether the rack has stopped the last copy to replace it, and no new copy is ready yet. A
+// service that starts because it was scaled up from 0 replaces nothing.
+func (x *service) awaitsSuccessor() bool {
+	if x.ready > 0 || x.starting == nil || x.last == nil {
+		return false
+	}
+	if x.deploying {
+		return !ended(x.last).Before(x.deployed)
+	}
+	return !ended(x.last).Before(x.changed())
 }
 
 // culprit returns the process whose lines most likely say what is wrong; nil for none.

@@ -174,3 +174,22 @@ func TestLostNodeIsTheCause(t *testing.T) {
 	r.do("up n1", "run 1s")
 	r.want()
 }
+
+func TestAServiceWhoseSuccessorDoesNotStartIsDown(t *testing.T) {
+	for _, option := range []string{"singleton", "bounds=0/100"} {
+		r := newRack(t, "node n1", "release v1 web=1 "+option, "promote v1", "run 20s",
+			"release v2 web=1 behave=(never) "+option, "promote v2")
+		r.stays(time.Minute)
+		r.do("run 5s")
+		r.says(r.want("service/shop/web down")[0], "0 of 1", "connection refused")
+	}
+}
+
+func TestAServiceCanBeDownBeforeADeploymentRemovesIt(t *testing.T) {
+	r := newRack(t, "node n1", "release v1 web=1 worker=1", "promote v1", "run 20s",
+		"release v2 web=1 behave=(never)", "promote v2", "run 20s")
+	r.crash(r.copyOf("worker", 1))
+	r.want("service/shop/worker down")
+	r.do("run 5s")
+	r.want()
+}

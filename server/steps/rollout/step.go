@@ -94,6 +94,8 @@ type pass struct {
 	sourceReleases map[serviceRelease]api.ReleaseID // see sourceRelease
 	// began is when the deployment that is rolled back began; zero if there is none.
 	began time.Time
+	// failed is the service for which the app's last deployment has failed; "" for none.
+	failed api.ServiceName
 	// heldRelease is the release whose processes wait for its hooks; "" for none. Services in early do not wait.
 	heldRelease api.ReleaseID
 	early       map[api.ServiceName]bool
@@ -107,6 +109,9 @@ type pass struct {
 
 func (p *pass) step() {
 	d, ok := p.v.Deployment(p.app.Deployment)
+	if ok && d.Failure != nil {
+		p.failed = d.Failure.Service
+	}
 	if !ok || d.Status.Ended() {
 		p.move(p.app.Release)
 		return
@@ -180,6 +185,10 @@ func (p *pass) startRollback(d api.Deployment, cause string, f *api.Failure) {
 	d.BackingUp, d.Waiting = false, false
 	p.update(d)
 	p.heldRelease, p.canaryFrom = "", ""
+	p.began = d.Created
+	if f != nil {
+		p.failed = f.Service
+	}
 	p.stopHooks(&d)
 	p.move(d.Previous)
 }

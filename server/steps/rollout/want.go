@@ -13,6 +13,7 @@ import (
 
 // tally counts the copies of a service on its way to a release.
 type tally struct {
+	wanted int // what Want has of the release
 	fresh, ready int            // copies of the release that should run; those that are ready
 	keptUnready  int            // copies of it that are not ready, but older than the deployment that is rolled back
 	old          int            // copies to be replaced that still use resources, including leaving ones
@@ -23,6 +24,12 @@ type tally struct {
 	staleReady   int
 	singleton    bool // one of the old copies is a singleton
 }
+
+// proved reports whether the release has copies, and all of them are ready.
+func (t tally) proved() bool { return t.ready > 0 && t.ready == t.fresh }
+
+// unplaced reports whether the scheduler still has to place a copy of the release.
+func (t tally) unplaced() bool { return t.wanted > t.fresh+len(t.stale) }
 
 // stale returns why a copy of the release in force must be replaced by another one of the same release, or "" if it
 // may stay. If a service runs once on every node, nothing replaces its copy on a draining node. One with volumes
@@ -83,7 +90,9 @@ func (p *pass) tally(svc *api.Service, release api.ReleaseID) (t tally) {
 		}
 	}
 	for _, w := range svc.Want {
-		if w.Release != release && !p.side.hides(svc.Key.Service, w.Release) {
+		if w.Release == release {
+			t.wanted = w.Count
+		} else if !p.side.hides(svc.Key.Service, w.Release) {
 			t.others = append(t.others, w)
 		}
 	}
@@ -124,7 +133,7 @@ func (p *pass) want(svc *api.Service, release api.ReleaseID) ([]api.Want, bool) 
 		if r, ok := p.v.Release(release); ok && p.hasHeir(svc, r) {
 			return nil, false // what it waits for may wait for its volume
 		}
-		return svc.Want, false
+		return p.rescaled(svc, spec), false
 	}
 	t := p.tally(svc, of)
 	if (t.old > 0 || t.fresh == 0) && steps.Switches(p.v, svc.Key, spec) {
@@ -138,14 +147,11 @@ func (p *pass) want(svc *api.Service, release api.ReleaseID) ([]api.Want, bool) 
 		b = inTurn(n)
 	}
 	b.missing = p.allowedMissing(svc, of, t, b)
-	wantNew, wantOld := b.next(t.fresh, t.ready, t.old-t.leaving, t.leaving)
-	var old []api.Want
-	for _, w := range t.others {
-		if keep := min(w.Count, wantOld, t.readyOf[w.Release]); keep > 0 {
-			old = append(old, api.Want{Release: w.Release, Count: keep})
-			wantOld -= keep
-		}
-	}
+	_, wantOld := b.next(t.fresh, t.ready, t.old-t.leaving, t.leaving)
+	old := p.oldCopies(svc, of, t, b, wantOld)
+	wantOld -= total(old)
+	// An old copy that is about to start counts towards the maximum too.
+	wantNew, _ := b.next(t.fresh, t.ready, max(t.old-t.leaving, total(old)), t.leaving)
 	keep := min(wantOld, t.staleReady)
 	for _, q := range t.stale[keep:] {
 		p.cmds = append(p.cmds, state.StopProcess{Process: q.ID, Reason: p.stale(svc, spec, q)})
@@ -173,10 +179,25 @@ func (p *pass) allowedMissing(svc *api.Service, release api.ReleaseID, t tally, 
 	switch {
 	case b.surge == 0:
 		return b.missing
-	case svc.Waiting == "", api.ReasonTasksGiveWay.Explains(svc.Reason, svc.Waiting):
+	case !p.claimsRoom(svc, release, t):
 		return 0
-	case len(t.others) == 0 || t.ready > 0 && t.ready == t.fresh:
+	case len(t.others) == 0 || t.proved():
 		return b.missing
+	}
+	return min(b.missing, 1)
+}
+
+// claimsRoom reports whether copies of a release wait for a node, and may take the room of old copies.
+func (p *pass) claimsRoom(svc *api.Service, release api.ReleaseID, t tally) bool {
+	switch {
+	case svc.Waiting == "", api.ReasonTasksGiveWay.Explains(svc.Reason, svc.Waiting):
+		return false
+	case len(t.others) == 0:
+		return true
+	case !t.unplaced():
+		return false // only old copies wait
+	case t.proved():
+		return true
 	}
 	var since time.Time
 	if d, ok := p.v.Deployment(p.app.Deployment); ok {
@@ -184,10 +205,10 @@ func (p *pass) allowedMissing(svc *api.Service, release api.ReleaseID, t tally, 
 	}
 	for q := range p.v.ProcessesOf(svc.Key) {
 		if q.Kind == api.KindService && q.Release == release && !q.Created.Before(since) {
-			return 0 // the release has had its first copy
+			return false // the release has had its first copy
 		}
 	}
-	return min(b.missing, 1)
+	return true
 }
 
 // awaits reports whether a service must wait before it starts copies of a release, see waits.
@@ -257,11 +278,11 @@ func (p *pass) retire(svc *api.Service, release api.ReleaseID) []api.Want {
 	for i := range r.Services {
 		s, ok := p.v.Service(api.ServiceKey{App: p.app.Name, Service: r.Services[i].Name})
 		if !ok {
-			return svc.Want
+			return p.rescaled(svc, nil)
 		}
 		t := p.tally(s, p.sourceRelease(s.Key.Service, release))
 		if t.ready < p.scale(s, &r.Services[i]) || len(t.others) > 0 || resource && t.old > 0 {
-			return svc.Want
+			return p.rescaled(svc, nil)
 		}
 	}
 	return nil
