@@ -15,12 +15,11 @@ import (
 func (d *sharedDocs) nameAliases(v *state.View, app api.AppName) (keys []string) {
 	all := map[string][]netip.AddrPort{}
 	if a, ok := v.App(app); ok {
-		for _, id := range slices.Compact([]api.ReleaseID{a.Release, v.TargetRelease(a)}) {
-			if r, ok := v.Release(id); ok {
-				addAliases(all, v, r)
-			}
+		services := namedServices(v, a)
+		for _, s := range services {
+			addAliases(all, v, app, s.spec)
 		}
-		addSteady(all, v, a)
+		addSteady(all, v, app, services)
 	}
 	for key, addresses := range all {
 		slices.SortFunc(addresses, netip.AddrPort.Compare)
@@ -42,17 +41,41 @@ func (d *sharedDocs) nameAliases(v *state.View, app api.AppName) (keys []string)
 	return keys
 }
 
-func addAliases(all map[string][]netip.AddrPort, v *state.View, r *api.Release) {
-	for i := range r.Services {
-		spec := &r.Services[i]
-		if len(spec.Aliases) == 0 {
+// namedService is a service whose names resolve. steady is api.Release.Steady of its release.
+type namedService struct {
+	spec   *api.ServiceSpec
+	steady bool
+}
+
+// namedServices returns the resources that an app has removed but still runs for a job or a one-off, then the services
+// of its active release, then those of the release that it moves to.
+func namedServices(v *state.View, a *api.App) (all []namedService) {
+	for s := range v.Services(a.Name) {
+		if _, active := v.Spec(a.Release, s.Key.Service); active || len(s.Want) == 0 {
 			continue
 		}
-		addresses := endpoints(v, api.ServiceKey{App: r.App, Service: spec.Name})
-		for _, alias := range spec.Aliases {
-			key := api.AliasKey(r.App, alias)
-			all[key] = append(all[key], addresses...)
+		if spec, ok := v.Spec(s.Want[0].Release, s.Key.Service); ok && spec.Resource != "" {
+			r, _ := v.Release(s.Want[0].Release) // it has the spec
+			all = append(all, namedService{spec, r.Steady})
 		}
+	}
+	for _, id := range slices.Compact([]api.ReleaseID{a.Release, v.TargetRelease(a)}) {
+		r, ok := v.Release(id)
+		for i := 0; ok && i < len(r.Services); i++ {
+			all = append(all, namedService{&r.Services[i], r.Steady})
+		}
+	}
+	return all
+}
+
+func addAliases(all map[string][]netip.AddrPort, v *state.View, app api.AppName, spec *api.ServiceSpec) {
+	if len(spec.Aliases) == 0 {
+		return
+	}
+	addresses := endpoints(v, api.ServiceKey{App: app, Service: spec.Name})
+	for _, alias := range spec.Aliases {
+		key := api.AliasKey(app, alias)
+		all[key] = append(all[key], addresses...)
 	}
 }
 

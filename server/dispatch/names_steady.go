@@ -12,12 +12,11 @@ import (
 
 // addSteady adds the steady addresses of the services of an app, see api.SteadyKey. A service with several copies has
 // one too, for those who have looked it up while it had one. An app with one service has nobody who would ask.
-func addSteady(all map[string][]netip.AddrPort, v *state.View, a *api.App) {
+func addSteady(all map[string][]netip.AddrPort, v *state.View, app api.AppName, services []namedService) {
 	single := map[api.ServiceName]bool{}
-	for _, id := range []api.ReleaseID{a.Release, v.TargetRelease(a)} {
-		r, ok := v.Release(id)
-		for i := 0; ok && r.Steady && i < len(r.Services); i++ {
-			single[r.Services[i].Name] = hasOneCopy(v, a.Name, &r.Services[i])
+	for _, s := range services {
+		if s.steady {
+			single[s.spec.Name] = hasOneCopy(v, app, s.spec)
 		}
 	}
 	if len(single) < 2 {
@@ -30,7 +29,7 @@ func addSteady(all map[string][]netip.AddrPort, v *state.View, a *api.App) {
 			port = 1
 		}
 		taken[addr] = true
-		all[api.SteadyKey(api.ServiceKey{App: a.Name, Service: name})] = []netip.AddrPort{netip.AddrPortFrom(addr, port)}
+		all[api.SteadyKey(api.ServiceKey{App: app, Service: name})] = []netip.AddrPort{netip.AddrPortFrom(addr, port)}
 	}
 }
 

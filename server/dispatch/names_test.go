@@ -32,7 +32,8 @@ func TestNamesLeadToRunningCopiesWhileNoneIsHealthy(t *testing.T) {
 	}
 	release := func(id api.ReleaseID, aliases ...string) {
 		apply(state.CreateRelease{Release: api.Release{ID: id, App: "shop",
-			Services: []api.ServiceSpec{{Name: "web", Aliases: aliases}, {Name: "resource-db", Resource: "redis"}}}})
+			Services: []api.ServiceSpec{{Name: "web", Aliases: aliases},
+				{Name: "resource-db", Resource: "redis", Aliases: []string{"db"}}}}})
 		apply(state.CreateDeployment{Deployment: api.Deployment{ID: "D" + api.DeploymentID(id), App: "shop", Release: id}})
 	}
 	report := func(id api.ProcessID, addr string, health api.HealthState) {
@@ -61,6 +62,12 @@ func TestNamesLeadToRunningCopiesWhileNoneIsHealthy(t *testing.T) {
 	release("R2", "other")
 	resolves(api.AliasKey("shop", "my_web"), "[]")
 	resolves(api.AliasKey("shop", "other"), "[10.88.0.2:0]")
+
+	// A database that a release has removed keeps its alias for as long as it runs.
+	apply(state.CreateRelease{Release: api.Release{ID: "R3", App: "shop", Services: []api.ServiceSpec{{Name: "web"}}}})
+	apply(state.CreateDeployment{Deployment: api.Deployment{ID: "DR3", App: "shop", Release: "R3"}})
+	report("p3", "10.88.0.3", api.HealthHealthy)
+	resolves(api.AliasKey("shop", "db"), "[10.88.0.3:0]")
 }
 
 func TestLinkVariables(t *testing.T) {

@@ -262,10 +262,10 @@ func (p *pass) services(release api.ReleaseID) []api.ServiceName {
 	return names
 }
 
-// settled reports whether the only live copies left are those that a release uses.
+// settled reports whether the only live copies left are those that a release uses, or that other work needs.
 func (p *pass) settled(release api.ReleaseID) bool {
 	for q := range p.v.ProcessesOfApp(p.app.Name) {
-		if q.Live() && q.Kind == api.KindService && !p.uses(release, q) {
+		if q.Live() && q.Kind == api.KindService && !p.uses(release, q) && !p.stillUsed(q.Service, release) {
 			return false
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 // tally counts the copies of a service on its way to a release.
 type tally struct {
-	wanted int // what Want has of the release
+	wanted       int            // what Want has of the release
 	fresh, ready int            // copies of the release that should run; those that are ready
 	keptUnready  int            // copies of it that are not ready, but older than the deployment that is rolled back
 	old          int            // copies to be replaced that still use resources, including leaving ones
@@ -119,7 +119,7 @@ func (p *pass) tally(svc *api.Service, release api.ReleaseID) (t tally) {
 func (p *pass) want(svc *api.Service, release api.ReleaseID) ([]api.Want, bool) {
 	spec, ok := p.v.Spec(release, svc.Key.Service)
 	if !ok {
-		return p.retire(svc, release), len(svc.Want) == 0
+		return p.retire(svc, release), len(svc.Want) == 0 || p.stillUsed(svc.Key.Service, release)
 	}
 	if spec.Resource != "" && spec.Scale.Stopped && p.hasUsers() {
 		return svc.Want, false
@@ -265,11 +265,14 @@ func (p *pass) scale(svc *api.Service, spec *api.ServiceSpec) int {
 
 // retire returns what is wanted of a service that a release does not have. Its copies stay until all services of the
 // release are in force, because old copies may call them. The copies of a resource stay until the last old copy has
-// ended.
+// ended, and all other work that may use it.
 func (p *pass) retire(svc *api.Service, release api.ReleaseID) []api.Want {
 	r, ok := p.v.Release(release)
 	if !ok || p.hasHeir(svc, r) {
 		return nil
+	}
+	if p.stillUsed(svc.Key.Service, release) {
+		return svc.Want
 	}
 	resource := slices.ContainsFunc(svc.Want, func(w api.Want) bool {
 		spec, ok := p.v.Spec(w.Release, svc.Key.Service)
