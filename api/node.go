@@ -49,8 +49,10 @@ type Node struct {
 	Cordoned bool `json:"cordoned,omitempty"`
 	Draining bool `json:"draining,omitempty"`
 	// Rebooting means that it drains only because its machine shuts down. That ends when it is back.
-	Rebooting bool       `json:"rebooting,omitempty" since:"13"`
-	Status    NodeStatus `json:"status"`
+	Rebooting bool `json:"rebooting,omitempty" since:"13"`
+	// Stopping means that its processes were stopped for a shutdown. Nothing starts there until the agent registers again.
+	Stopping bool       `json:"stopping,omitempty" since:"14"`
+	Status   NodeStatus `json:"status"`
 	// Since is when Status last changed.
 	Since time.Time `json:"since"`
 	// Problem is the agent's error message if it did not start, or ended; "" once it has started. An agent that

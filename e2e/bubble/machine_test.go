@@ -40,10 +40,11 @@ type machine struct {
 	boot     int
 	engine   *fake.Engine
 	router   *router
-	stop     func() // stops the agent; nil while none runs
+	agent    *agent.Agent // the one that was started last
+	stop     func()       // stops the agent; nil while none runs
 	line     line
 	mounts   sync.Map // of each container that was created, by the ID of its process
-	sick sync.Map // has the IDs of the processes that fail their health check for now
+	sick     sync.Map // has the IDs of the processes that fail their health check for now
 }
 
 // line is the network connection of a machine. Its zero value holds nothing back.
@@ -123,6 +124,7 @@ func (m *machine) startAgent() {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- a.Run(ctx) }()
+	m.agent = a
 	m.stop = func() {
 		cancel()
 		if err := <-ended; err != nil {

@@ -187,6 +187,7 @@ func (c *change) setNodeStatus(cmd SetNodeStatus) *api.Error {
 // registeredNode returns the record of a node that registers. old is its previous record; nil for none.
 func registeredNode(n api.Node, old *api.Node, subnet string, at time.Time) api.Node {
 	n.Status, n.Since, n.Subnet, n.Rebooting = api.NodeReady, at, subnet, old != nil && old.Rebooting
+	n.Stopping = false // an agent that still shuts down says so again
 	if old != nil {
 		n.Pool, n.Labels = old.Pool, old.Labels
 		n.Cordoned, n.Draining = old.Cordoned, old.Draining

@@ -28,6 +28,10 @@ func (c *change) shutDownNode(cmd ShutDownNode) *api.Error {
 	if !cmd.Stop {
 		return nil
 	}
+	if c.Format() >= FormatV05 && !n.Stopping {
+		n.Stopping = true
+		c.editNode(n)
+	}
 	for _, p := range slices.Collect(c.ProcessesOn(n.ID)) {
 		if p.Live() {
 			c.retire(p, "node "+n.Name+" shuts down")

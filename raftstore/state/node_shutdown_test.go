@@ -35,3 +35,29 @@ func TestADrainForAShutdownEnds(t *testing.T) {
 		}
 	}
 }
+
+// A shutdown that is given up must not keep databases from their node. Older replicas do not know the mark.
+func TestWhenANodeIsStopping(t *testing.T) {
+	register := RegisterNode{Node: api.Node{ID: "n1", Name: "one", BootID: "a", Capacity: api.Amount{CPU: 1, Memory: 1}}}
+	stop := ShutDownNode{Node: "n1", Stop: true}
+	for name, c := range map[string]struct {
+		format   uint32
+		commands []Command
+		stopping bool
+	}{
+		"while it drains":   {FormatV05, []Command{ShutDownNode{Node: "n1"}}, false},
+		"after the stop":    {FormatV05, []Command{stop}, true},
+		"its agent is back": {FormatV05, []Command{stop, register}, false},
+		"its drain ends":    {FormatV05, []Command{stop, UpdateNode{Node: "n1", Draining: new(false)}}, false},
+		"an older format":   {FormatShutdown, []Command{stop}, false},
+	} {
+		s := newStory(t, c.format)
+		for _, cmd := range append([]Command{register}, c.commands...) {
+			s.do("rack", cmd)
+			s.restart()
+		}
+		if n, _ := s.View().Node("n1"); n.Stopping != c.stopping {
+			t.Errorf("%s: %+v", name, n)
+		}
+	}
+}

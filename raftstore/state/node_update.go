@@ -104,6 +104,7 @@ func (c *change) updateNode(cmd UpdateNode) *api.Error {
 		return err
 	}
 	n.Rebooting = n.Rebooting && cmd.Draining == nil // what an operator has asked for stays
+	n.Stopping = n.Stopping && n.Draining
 	c.editNode(n)
 	return nil
 }

@@ -144,9 +144,10 @@ func (v *View) HeldDeployment(d *api.Deployment) *api.Blocker {
 }
 
 // Returns reports whether a process may start on a node that is cordoned or drains, because the data that it needs are
-// there. home is the key of their records. Tasks wait until the data have moved.
+// there. home is the key of their records. Tasks wait until the data have moved. Nothing returns to a node that has
+// stopped its processes for a shutdown.
 func (v *View) Returns(home api.ServiceKey, node api.NodeID, kind api.Kind) bool {
-	if n, ok := v.Node(node); !ok || n.Eligible() || kind == api.KindTask || kind == api.KindStandby {
+	if n, ok := v.Node(node); !ok || n.Eligible() || n.Stopping || kind == api.KindTask || kind == api.KindStandby {
 		return false
 	}
 	return slices.ContainsFunc(v.RecordedVolumes(home), func(r *api.VolumeRecord) bool {
