@@ -21,7 +21,7 @@ func (s *step) advance(m *pools.Machine) {
 		case !joined:
 			s.move(m, pools.Removing, Remove, "its node was removed from the rack")
 		case n.Status == api.NodeDown:
-			s.replace(m, n, listed > 0)
+			s.replace(m, n)
 		case m.Phase == pools.Cordoned || m.Phase == pools.Drained:
 			s.empty(m, n)
 		case n.Ending != "" && n.Draining:
@@ -76,15 +76,32 @@ func (s *step) await(m *pools.Machine, n *api.Node, listed bool) {
 	}
 }
 
-// replace gives back a machine whose node is down.
-func (s *step) replace(m *pools.Machine, n *api.Node, listed bool) {
-	limit := time.Duration(downMax)
-	if !listed {
-		limit = unlisted
-	}
-	if s.since(n.Since) >= limit && !s.many() && !s.keepsData(m.ID) {
+// replace gives back a machine whose node is down. A node with data stays on record until an operator removes it.
+func (s *step) replace(m *pools.Machine, n *api.Node) {
+	down := s.since(n.Since)
+	due := s.vanished(n) || down >= downMax && !s.many() || down >= manyMax && !s.replacing()
+	if due && !s.keepsData(m.ID) {
 		s.move(m, pools.Removing, Remove, "its node has been down for %s", s.Now.Sub(n.Since).Round(time.Second))
 	}
+}
+
+// vanished reports whether the machine of a node is gone: the node is down, and its provider has not listed it since.
+func (s *step) vanished(n *api.Node) bool {
+	if n.Status != api.NodeDown || s.List.Machines[n.ID] > 0 {
+		return false
+	}
+	_, provided := s.f.Machine(n.ID) // no provider lists a node that an operator has added
+	return provided && s.List.Began.After(n.Since) && s.since(n.Since) >= unlisted
+}
+
+// replacing reports whether a machine comes or goes, or the last new one has failed to join.
+func (s *step) replacing() bool {
+	for _, m := range s.f.Machines {
+		if m.Phase.Coming() || m.Phase == pools.Removing {
+			return true
+		}
+	}
+	return len(s.plan.Acts) > 0 || s.f.Failures > 0
 }
 
 // empty waits until a node has drained, and then gives its machine back. An operator may have ended the drain.

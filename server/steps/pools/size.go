@@ -19,7 +19,7 @@ const triesMax = 5
 
 // count is how many nodes a pool has.
 type count struct {
-	all      int // with those that are down or drain, and machines that have not joined
+	all      int // with those that are down or drain, and machines that have not joined; without vanished ones
 	eligible int
 	coming   int // machines that are not ready yet
 	like     *api.Node
@@ -29,7 +29,7 @@ type count struct {
 func (s *step) count() count {
 	c := count{like: s.f.Like}
 	for n := range s.v.Nodes() {
-		if n.Pool != s.f.Pool {
+		if n.Pool != s.f.Pool || s.vanished(n) {
 			continue
 		}
 		c.all++

@@ -18,6 +18,7 @@ const (
 	joinMax   = 15 * time.Minute // at least, for one phase until a machine is ready
 	downMax   = 10 * time.Minute // until a machine whose node is down is given back
 	unlisted  = time.Minute      // the same if its provider does not list it any more
+	manyMax   = time.Hour        // the same if many nodes are down; they are then replaced one at a time
 	growAfter = 10 * time.Second // a shorter lack of room passes by itself, such as in a deployment
 	settle    = 10 * time.Second // from the last process to the end of a machine, for connections through its router
 	retryMin  = 5 * time.Minute  // until another machine is asked for after one was given up; it doubles each time
@@ -155,12 +156,12 @@ func (s *step) contradicted() api.NodeID {
 	return ""
 }
 
-// many reports whether so many nodes are down at once that the fault is probably not theirs. Then no machine is given
-// back.
+// many reports whether so many nodes are down at once that the fault is probably not theirs. Then the pool does not
+// shrink, and is slow to replace them. Machines that have vanished are not in doubt, and do not count.
 func (s *step) many() bool {
 	down, all := 0, 0
 	for n := range s.v.Nodes() {
-		if n.Pool != s.f.Pool {
+		if n.Pool != s.f.Pool || s.vanished(n) {
 			continue
 		}
 		all++

@@ -1,0 +1,76 @@
+package sizing
+
+import (
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"slipway/api"
+	phases "slipway/api/pools"
+	"slipway/raftstore/state"
+)
+
+// fullPool returns a pool that has n1, which takes no more processes, and as many machines as it may have.
+func fullPool(t *testing.T, machines int) (*growing, []api.NodeID) {
+	g := grow(t, 1)
+	g.cloud.honest = true
+	g.play("cordon n1")
+	growth := &phases.Growth{Min: machines, Max: machines + 1, Provider: phases.Command, Program: "/cloud", Idle: time.Hour}
+	if err := g.Apply(state.SetGrowth{Pool: api.DefaultPool, Growth: growth}); err != nil {
+		t.Fatal(err)
+	}
+	g.pass(5 * time.Minute)
+	g.eligibleAre(machines)
+	return g, slices.Sorted(maps.Keys(g.cloud.machines))
+}
+
+func (g *growing) powerOff(ids []api.NodeID) {
+	for _, id := range ids {
+		g.End(id)
+		if err := g.Apply(state.SetNodeStatus{Node: id, Status: api.NodeDown}); err != nil {
+			g.t.Fatal(err)
+		}
+	}
+}
+
+func (g *growing) eligibleAre(want int) {
+	g.t.Helper()
+	all := slices.DeleteFunc(slices.Collect(g.State.View().Nodes()), func(n *api.Node) bool { return !n.Eligible() })
+	if len(all) != want {
+		g.t.Fatalf("%d nodes take processes, want %d; next: %s", len(all), want, g.next)
+	}
+}
+
+func (g *growing) removedAre(ids []api.NodeID, want int) {
+	g.t.Helper()
+	if left := slices.DeleteFunc(slices.Clone(ids), g.State.View().Removed); len(ids)-len(left) != want {
+		g.t.Fatalf("of %q, %q are left; want %d removed", ids, left, want)
+	}
+}
+
+// TestVanishedMachinesAreReplaced: also the one with a volume, although its node stays on record.
+func TestVanishedMachinesAreReplaced(t *testing.T) {
+	for release, removed := range map[string]int{"web=2": 2, "web=1 volume": 1} {
+		g, ids := fullPool(t, 2)
+		g.play("release two " + release)
+		g.play("promote two")
+		g.pass(time.Minute)
+		g.powerOff(ids)
+		clear(g.cloud.machines)
+		g.pass(5 * time.Minute)
+		g.eligibleAre(2)
+		g.removedAre(ids, removed)
+	}
+}
+
+func TestManyListedMachinesThatAreDownAreReplacedSlowly(t *testing.T) {
+	g, ids := fullPool(t, 3)
+	g.powerOff(ids)
+	g.pass(59 * time.Minute)
+	g.removedAre(ids, 0)
+	g.pass(2 * time.Minute)
+	g.removedAre(ids, 1)
+	g.pass(10 * time.Minute)
+	g.eligibleAre(3)
+}
