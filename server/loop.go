@@ -125,6 +125,9 @@ func (l *loop) run(ctx context.Context) error {
 		if now := l.now(); !due.IsZero() && !now.Before(due) && !now.Before(spare) {
 			changes = state.Everything() // the timer never fires if an update is ready after each pass, as with a large job
 		}
+		if state.FromFuture(began, l.now()) {
+			changes = state.Everything() // the clock was set back, so the wake-up may be years away
+		}
 		// An update may have arrived while this pass proposed. Its view is older than the proposals, and would lead to
 		// the same decisions again.
 		v = l.store.View()
@@ -172,7 +175,7 @@ func (l *loop) next(ctx context.Context, updates <-chan raftstore.Update, due <-
 func (l *loop) gather(
 	ctx context.Context, updates <-chan raftstore.Update, changes *state.Changes, until time.Time,
 ) error {
-	wait := until.Sub(l.now())
+	wait := min(until.Sub(l.now()), pauseMax) // the clock may have been set back
 	if wait <= 0 {
 		return nil
 	}

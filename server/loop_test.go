@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -145,6 +146,31 @@ func TestLoopActsOnWhatIsThereAndOnChanges(t *testing.T) {
 			synctest.Wait()
 			if n := len(f.batches) - batches; n != 0 {
 				t.Errorf("a rack at rest has %d proposals", n)
+			}
+		})
+	})
+}
+
+func TestLoopLooksAtEverythingWhenTheClockIsSetBack(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		f := newFakeStore(t)
+		f.node("n1")
+		var years atomic.Int64
+		years.Store(1)
+		l := f.loop(map[api.NodeID]time.Time{})
+		l.now = func() time.Time { return time.Now().AddDate(int(years.Load()), 0, 0) }
+		f.lead(l, func() {
+			synctest.Wait()
+			followed := f.updates
+			f.updates = make(chan raftstore.Update, 1) // the loop does not hear of the app
+			f.promote("shop", 1)
+			f.updates = followed
+			years.Store(0)
+			f.updates <- raftstore.Update{View: f.View()}
+			time.Sleep(pauseMax) // virtual
+			synctest.Wait()
+			if n := f.live(); n != 1 {
+				t.Errorf("%d processes live, want 1", n)
 			}
 		})
 	})

@@ -186,6 +186,11 @@ type appBackupKind struct{ kept, before, clone bool }
 // saved.
 func (c *change) forgetOldAppBackups(app api.AppName) {
 	all, newer := c.AppBackups(app), map[appBackupKind]int{}
+	if c.Format() >= FormatV05 {
+		slices.SortStableFunc(all, func(a, b api.AppBackup) int {
+			return misdatedLast(FromFuture(a.Created, c.at), FromFuture(b.Created, c.at))
+		})
+	}
 	proved := slices.IndexFunc(all,
 		func(b api.AppBackup) bool { return b.Status == api.BackupProved && b.Before == "" && b.Clone == "" })
 	for i, b := range all {

@@ -102,6 +102,19 @@ func TestThePartsOfAnAppBackupStayTogether(t *testing.T) {
 	}
 }
 
+func TestAppBackupsFromTheFuturePushOutNoNewOne(t *testing.T) {
+	w := newWholeApp(t)
+	w.now = w.now.AddDate(1, 0, 0)
+	for i := range api.AppBackupsKept {
+		w.backUp(api.BackupID(fmt.Sprint("F", i)), api.BackupProved)
+	}
+	w.now = w.now.AddDate(-1, 0, 0)
+	w.backUp("K1", api.BackupProved)
+	if _, err := w.View().AppBackup("shop", "K1"); err != nil || len(w.View().AppBackups("shop")) != api.AppBackupsKept {
+		t.Errorf("there are %+v: %v", w.View().AppBackups("shop"), err)
+	}
+}
+
 func TestAnAppSwitchesAllOrNothing(t *testing.T) {
 	for name, c := range map[string]struct {
 		last []Command

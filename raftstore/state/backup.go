@@ -40,7 +40,7 @@ func (v *View) Backups(app api.AppName, service api.ServiceName) []*api.Backup {
 		prefix += string(service) + "/"
 	}
 	return slices.SortedStableFunc(table.Values(v.backups, prefix), func(a, b *api.Backup) int {
-		return b.Created.Compare(a.Created)
+		return cmp.Or(misdatedLast(a.Misdated, b.Misdated), b.Created.Compare(a.Created))
 	})
 }
 
@@ -111,6 +111,9 @@ func (c *change) putBackup(b api.Backup) *api.Error {
 		if other.Status == api.BackupRunning && other.ID != b.ID {
 			return api.Errorf(api.CodeConflict, "backup %s of %s has not ended", other.ID, b.Resource)
 		}
+	}
+	if !again && c.Format() >= FormatV05 {
+		c.markMisdated(&b)
 	}
 	c.saveBackup(b)
 	if !again || old.Status != api.BackupRunning {

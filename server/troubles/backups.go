@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state"
 	"slipway/server/steps/backups"
 )
 
@@ -16,12 +17,12 @@ func (s *search) backups(a *api.App) {
 	for k, proved := range backups.LastVerifiedOf(s.v, a) {
 		name := string(k.Service.Resource())
 		all := s.v.Backups(a.Name, k.Service)
-		last, good := lastBackups(all)
+		last, good := lastBackups(all, s.Now)
 		refused := s.refusedByBucket(last, all)
 		t := api.Trouble{Kind: api.TroubleBackup, App: a.Name, Object: name,
 			Next: []string{command(a.Name, "resources", "backups"), command(a.Name, "resources", "backup", name)}}
 		deadline := s.backupDeadline(a, k, proved)
-		late := s.Now.After(deadline)
+		late := s.Now.After(deadline) || state.FromFuture(proved, s.Now)
 		switch {
 		case last != nil && last.Status != api.BackupProved:
 			t.State, t.Since, t.Urgent = string(last.Status), last.Ended, late || last.Status == api.BackupDamaged
@@ -50,7 +51,16 @@ func (s *search) backups(a *api.App) {
 				t.Cause, t.Next = api.TroubleKey(cause.Kind, cause.App, cause.Object), t.Next[:1]
 			}
 		}
+		s.blameClock(&t, proved)
 		s.add(t)
+	}
+}
+
+// blameClock explains the trouble of a backup whose age counts from a time in the future.
+func (s *search) blameClock(t *api.Trouble, since time.Time) {
+	if state.FromFuture(since, s.Now) {
+		t.Evidence = append(t.Evidence, stamp(since)+" is in the future, so a clock is or was wrong; "+
+			"check the machines with: slipwayd check")
 	}
 }
 
@@ -63,9 +73,9 @@ func (s *search) backupDeadline(a *api.App, k api.ServiceKey, last time.Time) ti
 }
 
 // lastBackups returns the backup that was made or tried last, and the newest proved one. all is sorted from new to old.
-func lastBackups(all []*api.Backup) (last, proved *api.Backup) {
+func lastBackups(all []*api.Backup, now time.Time) (last, proved *api.Backup) {
 	for _, b := range all {
-		if b.Status != api.BackupRunning && (last == nil || b.Ended.After(last.Ended)) {
+		if b.Status != api.BackupRunning && (last == nil || b.Ended.After(last.Ended) && !state.FromFuture(b.Ended, now)) {
 			last = b
 		}
 		if b.Status == api.BackupProved && proved == nil {

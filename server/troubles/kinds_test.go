@@ -234,6 +234,21 @@ func TestBadOrLateBackup(t *testing.T) {
 	t.Errorf("the database is not the cause of a late backup: %+v", r.find())
 }
 
+func TestABackupFromTheFutureIsLate(t *testing.T) {
+	r, backup := database(t)
+	b := api.Backup{ID: "K1", App: "shop", Resource: "db", Status: api.BackupRunning, Created: r.Now().Add(400 * day)}
+	r.apply(state.PutBackup{Backup: b})
+	b.Status, b.Ended = api.BackupProved, b.Created
+	r.apply(state.PutBackup{Backup: b})
+	r.says(r.want("backup/shop/db late")[0], "is in the future")
+	backup(api.BackupFailed, "no room")
+	r.want("backup/shop/db failed")
+	backup(api.BackupProved, "")
+	r.want()
+	r.skip(31 * time.Hour)
+	r.want("backup/shop/db late")
+}
+
 func TestBackupIsNotInTheBucket(t *testing.T) {
 	r, backup := database(t)
 	store := state.BackupStore{Endpoint: "https://s3.example.com", Bucket: "b", AccessKey: "k", Sealed: []byte("s")}

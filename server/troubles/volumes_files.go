@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"slipway/api"
+	"slipway/raftstore/state"
 	"slipway/server/steps"
 	"slipway/server/steps/backups"
 )
@@ -19,7 +20,8 @@ func (s *search) volumeBackups(a *api.App) {
 		}
 		t := api.Trouble{Kind: api.TroubleBackup, App: a.Name, Object: name,
 			Next: []string{command(a.Name, "volumes", "backups"), command(a.Name, "volumes", "backup", name)}}
-		what, late := "backup of the volumes of "+r.Name(), s.Now.Sub(since) > backupAge
+		what := "backup of the volumes of " + r.Name()
+		late := s.Now.Sub(since) > backupAge || state.FromFuture(since, s.Now)
 		switch {
 		case s.v.LossOf(r) != nil: // that has a trouble of its own
 			continue
@@ -36,6 +38,7 @@ func (s *search) volumeBackups(a *api.App) {
 			continue
 		}
 		t.Evidence = append(t.Evidence, newest)
+		s.blameClock(&t, since)
 		s.add(t)
 	}
 }

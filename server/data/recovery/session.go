@@ -68,7 +68,7 @@ func (s *session) run(ctx context.Context) {
 	})
 	loops.Go(func() {
 		// Restarts and elections must not put the check off for ever.
-		term.Sleep(ctx, max(markEvery, time.Hour-time.Since(cmp.Or(s.status(time.Now()).Checked, s.life.Began))))
+		term.Sleep(ctx, untilCheck(cmp.Or(s.status(time.Now()).Checked, s.life.Began), time.Now()))
 		s.repeat(ctx, "check", time.Hour, func(ctx context.Context) error {
 			now := time.Now()
 			return s.check(ctx, func(name string) bool { return vault.Due(name, now, checkHours) })
@@ -79,6 +79,14 @@ func (s *session) run(ctx context.Context) {
 			s.cfg.Log.Warn("status of the bucket not recorded", "err", err)
 		}
 	}
+}
+
+// untilCheck returns how long a new session waits before it checks the bucket, which was last done at a time.
+func untilCheck(last, now time.Time) time.Duration {
+	if state.FromFuture(last, now) {
+		return markEvery
+	}
+	return max(markEvery, time.Hour-now.Sub(last))
 }
 
 // repeat does something at intervals, and sooner after an error, until ctx ends.
@@ -161,7 +169,8 @@ func (s *session) note(ctx context.Context) error {
 		status.Problem, status.Failing = "", time.Time{}
 	}
 	caughtUp := !old.Behind.IsZero() && status.Behind.IsZero()
-	if now.Sub(old.At) < noteEvery && !caughtUp && (old.Problem == "") == (status.Problem == "") &&
+	recent := now.Sub(old.At) < noteEvery && !state.FromFuture(old.At, now)
+	if recent && !caughtUp && (old.Problem == "") == (status.Problem == "") &&
 		old.StateKey == status.StateKey && old.Damaged.Count == status.Damaged.Count &&
 		old.Lost.Count == status.Lost.Count && slices.Equal(old.Twins, status.Twins) {
 		return nil

@@ -37,6 +37,9 @@ func backupsOf(v *state.View, r *api.VolumeRecord) (all []source) {
 		s := source{from: "backup " + string(b.ID), through: b.Created, begin: func(suffix string) state.Command {
 			return state.BeginRestore{Key: r.Key(), Backup: b.ID, Suffix: suffix}
 		}}
+		if b.Misdated && len(all) > 0 { // it must not be preferred for its date
+			s.through = all[len(all)-1].through
+		}
 		if b.Elsewhere != "" && b.Elsewhere == v.Recovery().Life.Bucket {
 			s.stored = b.Ended
 		}

@@ -107,7 +107,7 @@ func (s *session) due(current *outline, now time.Time) bool {
 	if !s.saved.equal(current) {
 		s.unsaved = cmp.Or(s.unsaved, now)
 	}
-	return !s.unsaved.IsZero() || now.Sub(s.known.State) >= saveEvery
+	return !s.unsaved.IsZero() || now.Sub(s.known.State) >= saveEvery || state.FromFuture(s.known.State, now)
 }
 
 // listStates finds out which states the bucket has.

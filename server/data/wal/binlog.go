@@ -212,6 +212,9 @@ func (b *binlog) pull(ctx context.Context, behind func(error)) error {
 		case !bytes.HasPrefix(c.data, b.overlap) || c.size < offset:
 			return brokenError{"the database has another binary log than its archive"}
 		}
+		if err := checkClock(b.through, c.now); err != nil {
+			return err
+		}
 		whole, before := offset+int64(len(c.data)) == c.size, b.through
 		if whole && !c.closed {
 			b.through = later(b.through, c.now)

@@ -255,7 +255,7 @@ func TestWhenABaseBackupIsDue(t *testing.T) {
 		"after a damaged one":   {archived().base(proved).base(damaged), hour(4)},
 		"after much WAL":        {archived().base(proved).wal(129, segment), time.Time{}},
 	} {
-		if got := c.catalog().baseDue(c.history, func(t time.Time) time.Time { return t.Add(day) }); !got.Equal(c.want) {
+		if got := c.catalog().baseDue(c.history, asDated, daily); !got.Equal(c.want) {
 			t.Errorf("%s: it is due at %s", name, got)
 		}
 	}

@@ -34,6 +34,8 @@ type chores struct {
 	// While the stream is that of the last base backup, none is made before baseAfter. None is proved before proofAfter.
 	last                  feed
 	baseAfter, proofAfter time.Time
+	// made is when this leader last made a base backup, by its own clock.
+	made time.Time
 	// off is since when this leader has seen the archive turned off.
 	off time.Time
 }
@@ -80,18 +82,19 @@ func (c *chores) work(ctx context.Context) (time.Duration, error) {
 		return retryMax, err
 	}
 	last, found := all.lastReach(s.about().history)
+	now := c.cfg.Now()
+	ended := func(b *base) time.Time { return c.endedAt(b, now) }
 	nextTurn := func(after time.Time) time.Time { return backups.NextTurn(c.key, w.schedule, after) }
-	due := all.baseDue(s.about().history, nextTurn)
+	due := all.baseDue(s.about().history, ended, nextTurn)
 	if c.last == s {
 		due = later(due, c.baseAfter)
 	}
-	now := c.cfg.Now()
 	if !due.After(now) {
 		_, err := c.createBase(ctx, s)
 		return time.Second, cmp.Or(err, untidy)
 	}
 	if found && last.base.verdict == untried {
-		proof := later(c.proofAfter, last.base.ended.Add(proofDelay))
+		proof := later(c.proofAfter, ended(last.base).Add(proofDelay))
 		if !proof.After(now) {
 			return time.Second, cmp.Or(c.prove(ctx, last), untidy)
 		}
@@ -115,15 +118,15 @@ func (c catalog) lastReach(history string) (last reach, found bool) {
 
 // baseDue returns when a history needs its next base backup; zero for at once. So that a restore does not take too
 // long, that is also when the WAL since the last one is much larger than the database.
-func (c catalog) baseDue(history string, nextTurn func(after time.Time) time.Time) time.Time {
+func (c catalog) baseDue(history string, ended func(*base) time.Time, nextTurn func(time.Time) time.Time) time.Time {
 	last, found := c.lastReach(history)
-	if !found || api.Bytes(last.run.end-last.base.end) > max(4*last.base.size, 2*api.GiB) {
+	if !found || ended(last.base).IsZero() || api.Bytes(last.run.end-last.base.end) > max(4*last.base.size, 2*api.GiB) {
 		return time.Time{}
 	}
 	if newest := last.history.bases[len(last.history.bases)-1]; newest != last.base {
-		return newest.ended.Add(againAfter)
+		return ended(newest).Add(againAfter)
 	}
-	return nextTurn(last.base.ended)
+	return nextTurn(ended(last.base))
 }
 
 // inTurn runs a task when a turn is free, for at most taskMax.
@@ -154,6 +157,9 @@ func (c *chores) createBase(ctx context.Context, s feed) (b *base, err error) {
 		return nil, errStreamEnded
 	}
 	now := c.cfg.Now()
+	if err == nil {
+		c.made = now
+	}
 	c.last, c.baseAfter = s, now.Add(time.Minute)
 	c.with(func() {
 		c.said.BaseFailed = setback(c.said.BaseFailed, now, err)

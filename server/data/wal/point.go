@@ -38,7 +38,7 @@ func (c catalog) latest(known, replaced time.Time) (api.Point, error) {
 	if c.outdated(replaced) {
 		p.Short = fmt.Sprintf("its data were replaced at %s, and the archive has only those of before",
 			api.FormatMoment(replaced))
-	} else if known = later(known, c.through()); known.After(p.At) {
+	} else if known = later(known, c[slices.Index(c, r.history):].through()); known.After(p.At) {
 		why := "a file of the WAL between the two is missing"
 		if r.history != c[len(c)-1] {
 			why = "no base backup goes with the later WAL"

@@ -202,7 +202,7 @@ func TestAFullVault(t *testing.T) {
 	}
 	f, err = a.try(db, origin{anew: true})
 	a.check(err)
-	if due := a.catalog().baseDue(f.history, nil); !due.IsZero() {
+	if due := a.catalog().baseDue(f.history, asDated, nil); !due.IsZero() {
 		t.Errorf("the next base backup is due at %s", due)
 	}
 	a.base(f)
@@ -335,4 +335,19 @@ func TestTheArchiveGoesOnAfterARestore(t *testing.T) {
 		own.check(next.catchUp(t.Context()))
 		own.has(own.latest(), rows+" 9")
 	}
+}
+
+func TestAClockThatWasSetBackEndsTheHistory(t *testing.T) {
+	need.Time(t)
+	a, db, f := begun(t)
+	a.fails(f.cut(), "connection")
+	end := a.catalog().reaches()[0].run.end
+	a.check(a.putPiece(t.Context(), f.history, piece{timeline: 1, start: end, end: end, through: time.Now().Add(400 * day)}, nil))
+	db.sql(insert(2))
+	_, err := a.try(db, origin{})
+	a.fails(err, "clock was set back")
+	next, err := a.try(db, origin{anew: true})
+	a.check(err)
+	a.base(next)
+	a.has(a.latest(), "1 2")
 }

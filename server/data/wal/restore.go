@@ -58,6 +58,9 @@ func (r *Runner) Find(ctx context.Context, record *api.VolumeRecord, m api.When)
 	if record.Archive != nil {
 		known = *record.Archive
 	}
+	if state.FromFuture(known.Through, r.cfg.Now()) {
+		known.Through = time.Time{} // it would make every point look incomplete
+	}
 	switch {
 	case err != nil:
 	case m.BeforeRelease != "":

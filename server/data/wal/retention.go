@@ -44,7 +44,8 @@ func (c catalog) expired(days int, now time.Time) (gone []vault.File) {
 			lastProved = r.base
 		}
 	}
-	for _, h := range c {
+	for n, h := range c {
+		cutoff := c.cutoffOf(n, cutoff, now)
 		var kept []*base
 		for i, r := range all {
 			if r.history == h && (needed(r, all[i+1:], cutoff) || on && i == len(all)-1) {

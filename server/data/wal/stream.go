@@ -212,6 +212,9 @@ func (s *stream) handle(ctx context.Context, data []byte) error {
 		if err != nil {
 			return err
 		}
+		if err := checkClock(s.through, k.ServerTime); err != nil {
+			return err
+		}
 		// A keepalive may overtake WAL that is about to be sent, but not that of the time of the one before.
 		if s.current() && s.next.at == 0 && s.received() >= s.server.flushed {
 			s.through = later(s.through, s.keepalive)
@@ -230,6 +233,9 @@ func (s *stream) handle(ctx context.Context, data []byte) error {
 func (s *stream) accept(x pglogrepl.XLogData) error {
 	if want := s.received() - lsn(len(s.overlap)); x.WALStart != want {
 		return fmt.Errorf("the database has sent the WAL at %s instead of %s", x.WALStart, want)
+	}
+	if err := checkClock(s.through, x.ServerTime); err != nil {
+		return err
 	}
 	n := min(len(s.overlap), len(x.WALData))
 	if !bytes.Equal(x.WALData[:n], s.overlap[:n]) {

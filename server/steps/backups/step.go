@@ -3,6 +3,7 @@ package backups
 import (
 	"hash/fnv"
 	"iter"
+	"slices"
 	"time"
 
 	"slipway/api"
@@ -31,7 +32,7 @@ func Step(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command
 	}
 	for _, a := range steps.Apps(v, ch) {
 		for spec := range databases(v, a) {
-			due := next(v, api.ServiceKey{App: a.Name, Service: spec.Name}, spec.BackupSchedule)
+			due := next(v, api.ServiceKey{App: a.Name, Service: spec.Name}, spec.BackupSchedule, in.Now)
 			switch {
 			case due.IsZero():
 			case in.Now.Before(due):
@@ -97,17 +98,21 @@ func LastVerifiedOf(v *state.View, a *api.App) iter.Seq2[api.ServiceKey, time.Ti
 
 // next returns when a resource needs its next backup. It is zero if the resource does not run, or a backup is in
 // progress.
-func next(v *state.View, k api.ServiceKey, schedule string) time.Time {
+func next(v *state.View, k api.ServiceKey, schedule string, now time.Time) time.Time {
 	ready, since := runs(v, k)
 	if !ready {
 		return time.Time{}
 	}
 	all := v.Backups(k.App, k.Service)
 	if len(all) == 0 {
-		return NextTurn(k, schedule, since)
+		return dueAfter(k, schedule, since, now)
 	}
-	if all[0].Status == api.BackupRunning {
+	if slices.ContainsFunc(all, func(b *api.Backup) bool { return b.Status == api.BackupRunning }) {
 		return time.Time{}
+	}
+	// In an older format a new backup would not become the first of the list, so another would be due at once.
+	if v.Format() >= state.FormatV05 && state.FromFuture(all[0].Created, now) {
+		return now
 	}
 	due, failed := NextTurn(k, schedule, all[0].Created), 0
 	for failed < len(all) && !all[failed].Status.Kept() {
@@ -131,6 +136,14 @@ func runs(v *state.View, k api.ServiceKey) (ready bool, since time.Time) {
 		}
 	}
 	return ready, since
+}
+
+// dueAfter is NextTurn after a recorded time. If that time is in the future, a backup is due now.
+func dueAfter(k api.ServiceKey, schedule string, last, now time.Time) time.Time {
+	if state.FromFuture(last, now) {
+		return now
+	}
+	return NextTurn(k, schedule, last)
 }
 
 // NextTurn returns the first turn of a resource after a time. schedule is that of its spec.

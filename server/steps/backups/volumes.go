@@ -13,7 +13,7 @@ import (
 func Volumes(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command, wake time.Time) {
 	for _, a := range steps.Apps(v, ch) {
 		for r := range NightlyVolumes(v, a) {
-			switch due := nextOfVolume(r); {
+			switch due := nextOfVolume(r, in.Now); {
 			case in.Now.Before(due):
 				wake = steps.Sooner(wake, due)
 			case r.BackingUp() != nil: // its end is a change
@@ -44,11 +44,15 @@ func NightlyVolumes(v *state.View, a *api.App) iter.Seq[*api.VolumeRecord] {
 }
 
 // nextOfVolume returns when a record needs its next backup.
-func nextOfVolume(r *api.VolumeRecord) time.Time {
+func nextOfVolume(r *api.VolumeRecord, now time.Time) time.Time {
 	if r.BackedUp.IsZero() {
-		return NextTurn(r.Key(), "", r.Current.Created)
+		return dueAfter(r.Key(), "", r.Current.Created, now)
 	}
-	due, failed := NextTurn(r.Key(), "", r.BackedUp), 0
+	last := r.BackedUp
+	if state.FromFuture(last, now) && len(r.Backups) > 0 { // BackedUp never goes back
+		last = r.Backups[0].Created
+	}
+	due, failed := dueAfter(r.Key(), "", last, now), 0
 	for failed < len(r.Backups) && (!r.Backups[failed].Status.Kept() || r.Backups[failed].Torn) {
 		failed++
 	}

@@ -37,7 +37,7 @@ func DataOf(v *state.View, bucket map[api.VolumeID]time.Time) (all []Data) {
 				d.Backup = b.Created
 			}
 			for _, b := range v.Backups(r.App, r.Service) {
-				if b.Status.Kept() && b.Created.After(d.Backup) && b.Before == "" {
+				if b.Status.Kept() && b.Created.After(d.Backup) && b.Before == "" && (!b.Misdated || d.Backup.IsZero()) {
 					d.Backup = b.Created
 				}
 			}
