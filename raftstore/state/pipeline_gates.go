@@ -155,7 +155,7 @@ func (v *View) stagingGates(p *Proposal, from *api.App, line *api.Pipeline, now 
 		return []api.Gate{{Name: api.GateReceipt, Text: fmt.Sprintf("%s has no verified receipt", from.Name)}}
 	}
 	if line.Wait > 0 {
-		gates = append(gates, v.waitGate(from, v.wellSince(from, since, now), line.Wait, now))
+		gates = append(gates, v.waitGate(p, from, v.wellSince(from, since, now), line.Wait, now))
 	}
 	if len(line.Tests) > 0 {
 		gates = append(gates, api.Gate{Name: api.GateTests, Open: p.Passed >= len(line.Tests),

@@ -27,6 +27,8 @@ type Proposal struct {
 	// Passed counts the tests of the pipeline that have passed. Test is the process of the next one, if it has begun.
 	Passed int           `json:",omitempty"`
 	Test   api.ProcessID `json:",omitempty"`
+	// Runs has the services to which a promotion gives copies. They must have run in the app that it comes from.
+	Runs []api.ServiceName `json:",omitempty" since:"14"`
 }
 
 // ProposalBasis is the state of an app to which the difference of a proposal refers.

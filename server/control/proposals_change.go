@@ -306,6 +306,10 @@ func (s *Server) describeServices(v *state.View, a *api.App, p *state.Proposal, 
 		if service, ok := v.Service(api.ServiceKey{App: a.Name, Service: specs[i].Name}); ok {
 			specs[i].Scale = service.Scaled(specs[i].Scale)
 		}
+		hasCopies := r.Services[i].Scale.Count > 0 || specs[i].Scale.Count > 0 || specs[i].Scale.Idle > 0
+		if hasCopies && p.Change.From != "" && v.Format() >= state.FormatV05 {
+			p.Runs = append(p.Runs, specs[i].Name)
+		}
 	}
 	p.Diff.Services = diffServices(before, r.Services)
 	p.WhatIf = s.whatIf(v, api.Change{App: a.Name, Deploy: specs}, quotaForRelease(v, p, r))

@@ -66,6 +66,7 @@ func (m *Measured) next(v *state.View, s *api.Service, scale api.Scale, h *Histo
 		t, routed := m.Traffic[s.Key]
 		use := Use{Requests: t.Requests + t.Lookups, Open: t.Open + used.callers, Held: t.Held, Routed: routed,
 			CPU: used.cpu, Known: used.copies > 0 && !used.partial && m.Routers}
+		use.Awaited = !scale.Stopped && !s.Done && v.AwaitedByPipeline(s.Key.App)
 		if a, ok := v.App(s.Key.App); ok {
 			d, ok := v.Deployment(a.Deployment)
 			use.Deploys = ok && !d.Status.Ended()

@@ -21,6 +21,8 @@ type Use struct {
 	Known bool
 	// Deploys is true while a deployment of the app goes on. It needs the copies.
 	Deploys bool
+	// Awaited is true while a promotion to another app depends on how long the service has run.
+	Awaited bool
 }
 
 // Sleep decides whether a service has copies at all, and returns how many and why. The reason is "" if that does not
@@ -34,6 +36,9 @@ func (h *History) Sleep(
 		if u.Held > 0 {
 			return 1, "a request waits"
 		}
+		if u.Awaited {
+			return 1, "a promotion waits for the build to run here"
+		}
 		for _, f := range figures {
 			if f.Outside && f.usable() && f.Total > 0 {
 				return 1, f.Name + " is " + f.number(f.Total)
@@ -41,7 +46,7 @@ func (h *History) Sleep(
 		}
 		return 0, ""
 	}
-	used := h.used.IsZero() || !u.Known || u.Deploys || u.Open > 0 || u.Requests != h.requests ||
+	used := h.used.IsZero() || !u.Known || u.Deploys || u.Awaited || u.Open > 0 || u.Requests != h.requests ||
 		u.CPU > quiet*float64(copies)
 	var wakes []string
 	if u.Routed {
