@@ -21,6 +21,7 @@ func Missing(t testing.TB, format string, args ...any) {
 	if os.Getenv("CI") != "" {
 		t.Fatal(what)
 	}
+	_ = os.Getenv("PATH") // keeps the skip out of the test cache, see e2e/suite/cache.go
 	t.Skip(what)
 }
 
