@@ -228,13 +228,16 @@ func (d *diff) running(release api.ReleaseID) []*api.Process {
 	return out
 }
 
-// repairComesFirst reports whether the newest release must leave free room to an older one that lacks copies. That is
-// so while one of its own running copies is not ready. Otherwise, on a full node, a release that never becomes ready
-// would inherit the room of each old copy that crashes.
-func (d *diff) repairComesFirst(release api.ReleaseID, running []*api.Process) bool {
-	return release == d.svc.Want[0].Release &&
-		slices.ContainsFunc(d.svc.Want[1:], func(w api.Want) bool { return len(d.running(w.Release)) < w.Count }) &&
-		slices.ContainsFunc(running, func(p *api.Process) bool { return !p.Ready })
+// repairsFirst returns the wanted releases in the order in which they get room. The newest comes last if an older one
+// lacks copies. Otherwise, on a full node, a release that never becomes ready would inherit the room of each old copy
+// that crashes.
+func (d *diff) repairsFirst() []api.Want {
+	want := d.svc.Want
+	lacks := func(w api.Want) bool { return len(d.running(w.Release)) < w.Count }
+	if len(want) > 1 && slices.ContainsFunc(want[1:], lacks) {
+		return slices.Concat(want[1:], want[:1])
+	}
+	return want
 }
 
 // unwanted returns the copies of releases that are not in Want.

@@ -147,7 +147,7 @@ func (r *run) service(svc *api.Service) {
 		r.stop(p, reason)
 	}
 	waiting := newReasons(api.Amount{})
-	for _, w := range svc.Want {
+	for _, w := range d.repairsFirst() {
 		spec, ok := r.state.Spec(w.Release, svc.Key.Service)
 		switch {
 		case !ok:
@@ -183,11 +183,14 @@ func (r *run) counted(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reaso
 		waiting.restart(missing, why)
 		return
 	}
-	if d.repairComesFirst(w.Release, running) {
+	// While an older release waits, the newest gets no more room until its copies are ready.
+	yields := w.Release == d.svc.Want[0].Release && waiting.copies > 0
+	if yields && slices.ContainsFunc(running, func(p *api.Process) bool { return !p.Ready }) {
 		waiting.hold(missing, "the previous release gets its missing copies first")
 		return
 	}
 	var nodes *search
+	mayEvict := true
 	for slot := range freeSlots(running, w.Count) {
 		h := d.historyOf(w.Release, slot)
 		switch at := retryAt(h); {
@@ -217,12 +220,16 @@ func (r *run) counted(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reaso
 		}
 		if !ok {
 			why := nodes.why()
-			if missing = r.makeRoom(nodes, missing, waiting); missing > 0 {
+			if mayEvict {
+				missing = r.makeRoom(nodes, missing, waiting)
+			}
+			if missing > 0 {
 				waiting.merge(why, missing)
 			}
 			break
 		}
 		r.place(d.svc.Key, w.Release, nodes.q.ask, r.copy(slot, r.cluster.ids[i], h, grant), missing)
+		mayEvict = !yields // this copy is not ready yet
 		missing--
 		d.alive++
 		if keepsData(spec) { // the first copy creates the volumes that all share
