@@ -4,9 +4,9 @@ CLUSTER ?= .cluster
 VERSION ?= $(shell scripts/version.sh)
 LDFLAGS  = -s -w -X main.version=$(VERSION)
 
-# The compiler skips the debug data that the linker would drop, and collects garbage only when it nears 1 GiB. Neither
-# changes the programs.
-FASTER = -gcflags=all=-dwarf=false '-toolexec=env GOGC=off GOMEMLIMIT=1GiB'
+# The compiler skips the debug data that the linker would drop, and collects garbage less often while it uses less than
+# 1 GiB. Neither changes the programs.
+FASTER = -gcflags=all=-dwarf=false '-toolexec=env GOGC=400 GOMEMLIMIT=1GiB'
 
 # As what is shipped is built; tests, the programs that they start, and other clones share what was compiled. Without
 # symbols, which traces do not need, a test links in a third of the time.

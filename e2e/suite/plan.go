@@ -29,22 +29,21 @@ func together() string { return fmt.Sprint("-p=", runtime.NumCPU()+1) }
 // quickJobs are those of make test.
 func quickJobs(all packages) []job {
 	tests := all.having(func(t test) bool { return t.home == inTest })
-	atOnce := fmt.Sprint("-p=", runtime.NumCPU()+3) // more than together, because only one of them has a rack
 	return []job{{
-		name: "quick tests", target: inTest, flags: []string{"-short", atOnce, "-timeout=20m"},
-		packages: startHalfway(packagesOf(tests), "e2e/life"), env: []string{sameCases},
+		name: "quick tests", target: inTest, flags: []string{"-short", together(), "-timeout=20m"},
+		packages: startEarly(packagesOf(tests), "e2e/life"), env: []string{sameCases},
 	}}
 }
 
-// startHalfway moves a package with one long test to the middle of a list. At the end, it would run alone. At the
-// start, it would compile the programs while go test compiles the same packages.
-func startHalfway(paths []string, path string) []string {
+// startEarly moves a package with one long test forward in a list. At the end, it would run alone. At the very start,
+// it would compile the programs while go test compiles the same packages.
+func startEarly(paths []string, path string) []string {
 	at := slices.Index(paths, path)
 	if at < 0 {
 		return paths
 	}
 	rest := slices.Delete(paths, at, at+1)
-	return slices.Insert(rest, len(rest)/2, path)
+	return slices.Insert(rest, len(rest)/4, path)
 }
 
 // leftOver says what make test leaves to the other targets.
