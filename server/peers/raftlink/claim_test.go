@@ -84,7 +84,7 @@ func TestClaims(t *testing.T) {
 
 // TestLook: CheckAddr reports that an address refuses only if nobody listens there, not if the answer takes too long.
 func TestLook(t *testing.T) {
-	k, addr := &Link{}, ports.Addr(t)
+	k, addr := &Link{connect: new(net.Dialer).DialContext}, ports.Addr(t)
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		t.Fatal(err)
