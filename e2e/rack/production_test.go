@@ -14,7 +14,7 @@ import (
 
 // pastedURLHidesTheDatabase pastes the .env of a laptop into an app without a manifest.
 func pastedURLHidesTheDatabase(t *testing.T, r *rack) {
-	const app, hides = "pasted", "DATABASE_URL hides the resource database"
+	const app, hides = "laptop-env", "DATABASE_URL hides the resource database"
 	r.BaseImages("busybox", "postgres")
 	src := t.TempDir()
 	writeFile(t, filepath.Join(src, "Dockerfile"), `FROM busybox
