@@ -189,21 +189,37 @@ func (r *run) counted(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reaso
 		waiting.hold(missing, "the previous release gets its missing copies first")
 		return
 	}
+	r.fillSlots(d, spec, w, running, yields, waiting)
+}
+
+// awaited says what must happen before another copy of a service may start, or returns "".
+func (r *run) awaited(d *diff, spec *api.ServiceSpec) string {
+	switch {
+	case spec.Resource != "" && switching(r.state, d.svc.Key):
+		return "a standby takes over"
+	case d.singleton && d.alive > 0:
+		return "the previous copy of a singleton has not ended yet"
+	case d.guarded && d.alive > 0:
+		return "the copy that has the volume has not ended yet"
+	}
+	return ""
+}
+
+// fillSlots places the missing copies of a release. A release that yields to an older one evicts nothing once it has
+// placed a copy.
+func (r *run) fillSlots(
+	d *diff, spec *api.ServiceSpec, w api.Want, running []*api.Process, yields bool, waiting *reasons,
+) {
 	var nodes *search
+	missing := w.Count - len(running)
 	mayEvict := true
 	for slot := range freeSlots(running, w.Count) {
+		if why := r.awaited(d, spec); why != "" {
+			waiting.restart(missing, why)
+			break
+		}
 		h := d.historyOf(w.Release, slot)
-		switch at := retryAt(h); {
-		case spec.Resource != "" && switching(r.state, d.svc.Key):
-			waiting.restart(missing, "a standby takes over")
-			missing = 0
-		case d.singleton && d.alive > 0:
-			waiting.restart(missing, "the previous copy of a singleton has not ended yet")
-			missing = 0
-		case d.guarded && d.alive > 0:
-			waiting.restart(missing, "the copy that has the volume has not ended yet")
-			missing = 0
-		case r.in.Now.Before(at):
+		if at := retryAt(h); r.in.Now.Before(at) {
 			r.holdBack(slot, at, h, waiting)
 			missing--
 			continue
