@@ -20,7 +20,8 @@ type address struct {
 const (
 	hostText = `([\w.-]+|\[[0-9a-f:]+\])`
 	stores   = `DB|DATABASE|PG|POSTGRES|POSTGRESQL|MYSQL|MARIADB|MSSQL|REDIS|VALKEY|MONGO|MONGODB|MEMCACHED?|RABBITMQ|AMQP|` +
-		`KAFKA|ELASTICSEARCH|OPENSEARCH|MEILISEARCH|CLICKHOUSE|SQS|SUPABASE`
+		`KAFKA|ELASTICSEARCH|OPENSEARCH|MEILISEARCH|CLICKHOUSE|SQS|SUPABASE|RDS|SQL|TYPEORM|DATASOURCE|ELASTIC|ORACLE|` +
+		`CASSANDRA|COUCHDB|INFLUXDB|NEO4J|NATS|SOLR|TYPESENSE|PGBOUNCER`
 )
 
 var (
@@ -33,7 +34,10 @@ var (
 	dsnHost     = pattern.New(`(?i)(?:\b(?:host|server|data source)\s*=\s*(?:tcp:)?|@tcp\()` + hostText)
 	dsnDatabase = pattern.New(`(?i)(?:\b(?:dbname|database|initial catalog)\s*=\s*|\)/)([\w.-]+)`)
 
-	storeVariable = pattern.New(`(?i)(?:^|_)(?:` + stores + `)(?:_\w*)?(?:HOSTS?|HOSTNAME|SERVERS?|ADDR|ADDRESS|BROKERS|URL|URI)$`)
+	storeVariable = pattern.New(`(?i)^ES_(?:HOSTS?|URL)$|(?:^|_)(?:` + stores + `)(?:_\w*)?` +
+		`(?:HOSTS?|HOSTNAME|HOSTADDR|SERVERS?|ADDR|ADDRESS|BROKERS|ENDPOINT|URL|URI)(?:_(?:WRITER?|RW|PRIMARY|MASTER|\d+))?$`)
+	// storePort matches a host with the standard port of a database or a queue, whatever the setting is called.
+	storePort = pattern.New(`(?i)` + hostText + `(:(?:1433|1521|3306|5432|5672|6379|9042|9092|11211|27017)\b[\w/]*)`)
 	// hostValue matches a host, a list of hosts, or a URL.
 	hostValue = pattern.New(`(?i)^(?:[\w+]+://(?:[^\s/]*@)?)?` + hostText + `((?::\d+)?(?:/[\w/.-]*)?)(?:$|[,?])`)
 
@@ -48,14 +52,17 @@ func addressesIn(name, text string) (all []address) {
 			all = append(all, addressesInLine(line)...)
 		}
 	}
-	switch {
+	switch at, isHost := addressOf(text); {
 	case len(all) > 0:
-	case storeVariable.MatchString(name) && !strings.HasPrefix(text, "sqlite") && !strings.HasPrefix(text, "file:"):
-		if at, ok := addressOf(text); ok {
-			all = append(all, at)
-		}
+	case strings.HasPrefix(text, "sqlite"), strings.HasPrefix(text, "file:"):
+	case isHost && storeVariable.MatchString(name):
+		all = append(all, at)
 	case bucketVariable.MatchString(name) && bucketName.MatchString(text) && text != api.BucketName:
 		all = append(all, address{rest: text})
+	case name != "":
+		for _, m := range storePort.FindAllStringSubmatch(text, -1) {
+			all = append(all, address{strings.ToLower(m[1]), m[2]})
+		}
 	}
 	return all
 }

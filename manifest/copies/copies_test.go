@@ -49,6 +49,13 @@ func TestRoutesToDataOutsideAClone(t *testing.T) {
 		{env: "A=jdbc:postgresql://10.0.0.5/app|B=mongodb+srv://u:p@x.example|C=redis://[fd00::1]", want: "A, B, C"},
 		{env: "A=host=db.example dbname=app|B=u:p@tcp(db.example:3306)/app|C=Server=db.example;Database=a", want: "A, B, C"},
 		{env: "DB_HOST=db.app.com|PGHOST=10.0.0.5|X=resource-db.shop", want: "DB_HOST, PGHOST, X"},
+		{env: "RDS_HOSTNAME=a.example|DB_HOST_WRITE=a.example|PGHOSTADDR=10.0.0.5|ES_HOST=a.example",
+			want: "DB_HOST_WRITE, ES_HOST, PGHOSTADDR, RDS_HOSTNAME"},
+		{env: "DB_URL=jdbc:oracle:thin:@10.0.0.5:1521/p|Cache=10.0.0.5:6379,password=x", want: "Cache, DB_URL"},
+		{env: "A=localhost:5432|B=api.example:54321|SITE_ES_URL=https://shop.example"},
+		{env: "DB_HOST=db.example|DB_DATABASE=live", chosen: "DB_DATABASE=staging"},
+		{env: "DB_HOST=db.example|DB_DATABASE=live", chosen: "DB_NAME=staging", want: "DB_HOST"},
+		{more: "variables: {DB_NAME: live}", env: "DB_HOST=db.example", chosen: "DB_NAME=staging", want: "DB_HOST"},
 		{env: "DB_HOST=web.app.com", want: "DB_HOST"},
 		{env: "AWS_BUCKET=uploads", want: "AWS_BUCKET"},
 		{env: "AWS_BUCKET=uploads|AWS_ENDPOINT=http://minio:9000"},
@@ -100,8 +107,8 @@ func TestMailIsRedirected(t *testing.T) {
 			t.Errorf("%s becomes %v, want %s", c.env, got, c.want)
 		}
 	}
-	keys := WithholdKeys(variables("SENDGRID_API_KEY=a|MAILGUN_SECRET=b|MAILGUN_DOMAIN=c|LICENSES_KEY=d"))
-	if got := strings.Join(Withheld(keys), " "); got != "MAILGUN_SECRET SENDGRID_API_KEY" {
+	keys := WithholdKeys(variables("SENDGRID_API_KEY=a|MAILGUN_SECRET=b|MAILGUN_DOMAIN=c|LICENSES_KEY=d|EMAIL_API_KEY=e"))
+	if got := strings.Join(Withheld(keys), " "); got != "EMAIL_API_KEY MAILGUN_SECRET SENDGRID_API_KEY" {
 		t.Errorf("these keys are withheld: %s", got)
 	}
 }

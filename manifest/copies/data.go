@@ -82,8 +82,7 @@ func (c *Copy) RoutesOf(spec *api.ServiceSpec, command []string) []Route {
 	all, parts := c.linkRoutes(spec)
 	ownBuckets := c.hasOwnEndpoint(env)
 	for _, name := range slices.Sorted(maps.Keys(env)) {
-		value, chosen := c.Chosen[name]
-		chosen = chosen && (c.Inside || value == c.Secrets.Services[spec.Name].Env[name]) // a manifest can fix the value
+		chosen := c.getsChosen(spec, name) || c.getsChosenDatabase(spec, name)
 		if !chosen && !slices.Contains(parts, name) && !(ownBuckets && bucketVariable.MatchString(name)) {
 			all = append(all, c.textRoutes(name, name, env[name])...)
 		}
@@ -96,6 +95,25 @@ func (c *Copy) RoutesOf(spec *api.ServiceSpec, command []string) []Route {
 		all = append(all, c.textRoutes("the secret file "+name, name, cmp.Or(c.Values[secrets[name]], secrets[name]))...)
 	}
 	return append(all, c.textRoutes("a command of "+string(spec.Name), "", strings.Join(command, " "))...)
+}
+
+// getsChosen reports whether a service gets the value that was chosen for a variable. A manifest can fix another one.
+func (c *Copy) getsChosen(spec *api.ServiceSpec, name string) bool {
+	value, chosen := c.Chosen[name]
+	return chosen && (c.Inside || value == c.Secrets.Services[spec.Name].Env[name])
+}
+
+// getsChosenDatabase reports whether a variable such as DB_HOST names a server on which the user has chosen a database.
+func (c *Copy) getsChosenDatabase(spec *api.ServiceSpec, name string) bool {
+	group, isHost := strings.CutSuffix(name, "HOST")
+	var names []string
+	for _, part := range []string{"DATABASE", "NAME", "DB"} {
+		if c.Secrets.Services[spec.Name].Env[group+part] != "" {
+			names = append(names, group+part)
+		}
+	}
+	inherited := func(name string) bool { return !c.getsChosen(spec, name) }
+	return isHost && len(names) > 0 && !slices.ContainsFunc(names, inherited)
 }
 
 // linkRoutes returns the routes to a service's resources that are elsewhere, and the variables that only repeat them.

@@ -26,7 +26,7 @@ var (
 		`(?:(HOST|HOSTNAME|SERVER|ADDR|ADDRESS)|(PORT)|(USER|USER_?NAME|LOGIN)|PASS|PASSWORD|PASSWD)$`)
 	mailGroup = pattern.New(`(?:^|[_.])(?:SMTP|E?MAIL|GMAIL|MAILER|SENDGRID)$`)
 	mailKey   = pattern.New(`(?i)(?:^|_)(?:SENDGRID|MAILGUN|POSTMARK|RESEND|MANDRILL|SPARKPOST|BREVO|SENDINBLUE|MAILJET|` +
-		`MAILERSEND|SES)_\w*(?:KEY|TOKEN|SECRET)$`)
+		`MAILERSEND|SES)_\w*(?:KEY|TOKEN|SECRET)$|(?:^|_)(?:E?MAIL|MAILER|SMTP)_API_?(?:KEY|TOKEN|SECRET)$|^MJ_APIKEY_`)
 	mentionsMail = pattern.New(`(?i)mail|smtp|sendgrid`)
 )
 
