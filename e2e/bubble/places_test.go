@@ -10,6 +10,7 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/e2e/awsfake"
+	"slipway/e2e/need"
 )
 
 // placesAre checks where the resources of an app are, and that its service has their URLs.
@@ -176,6 +177,7 @@ func TestTheVariablesOfASessionEndWithIt(t *testing.T) {
 }
 
 func TestAFileSystemInTheRackIsASharedVolume(t *testing.T) {
+	need.Root(t) // the agent mounts a subdirectory
 	inBubble(t, []string{"n1", "n2"}, func(r *rack) {
 		const text = `resources: {shared: {type: efs}}
 services:

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"errors"
 	"net"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"slipway/api/pb"
+	"slipway/e2e/need"
 )
 
 // caller is what the credentials tell of a connection.
@@ -59,8 +61,14 @@ func cut(t *testing.T, conn *net.TCPConn) {
 	drop := unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}}
 	if failed := raw.Control(func(fd uintptr) {
 		err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &drop)
-	}); failed != nil || err != nil {
-		t.Fatal(failed, err)
+	}); failed != nil {
+		t.Fatal(failed)
+	}
+	if errors.Is(err, unix.EPERM) { // some kernels ask for CAP_NET_ADMIN
+		need.Root(t)
+	}
+	if err != nil {
+		t.Fatal(err)
 	}
 }
 
