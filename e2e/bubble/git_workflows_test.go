@@ -3,18 +3,11 @@ package bubble
 import (
 	"fmt"
 	"net/url"
-	"os"
 	"strings"
 	"testing"
 
 	"slipway/api"
-	"slipway/cmd/slipwayd/upload"
 )
-
-func TestMain(m *testing.M) {
-	upload.Child() // reads the Compose files of commits
-	os.Exit(m.Run())
-}
 
 func TestAGitConnectionIsAWorkflow(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {

@@ -119,7 +119,7 @@ func (r *rack) startServer() {
 	}
 }
 
-// noNames is a DNS without any name. The resolver of package net works in only one bubble of a process.
+// noNames is a DNS without any name.
 type noNames struct{}
 
 func (noNames) LookupNetIP(_ context.Context, _, host string) ([]netip.Addr, error) {

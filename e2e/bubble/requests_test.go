@@ -223,3 +223,11 @@ func TestAnExpiryInTheWrongUnitIsRefused(t *testing.T) {
 		r.fails(api.CodeInvalid, "seconds since 1970")(nil, r.ExpireApp(r.ctx, "shop", time.Unix(time.Now().UnixMilli(), 0)))
 	})
 }
+
+func TestRemovingAPersonWithoutANameRevokesNoToken(t *testing.T) {
+	inBubble(t, nil, func(r *rack) {
+		r.types("slipway tokens create spare --role admin") // the last admin token cannot be revoked anyway
+		r.fails(api.CodeInvalid, "is empty")(nil, r.RemovePerson(r.ctx, ""))
+		r.must(r.Apps(r.ctx))
+	})
+}
