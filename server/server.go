@@ -288,7 +288,7 @@ func (s *Server) openServices() (err error) {
 		SpreadImage: s.spreadImage, CopyImage: images{s.registry}.copy, Backup: s.Backup,
 		ReadStore: s.readStore, ImageEnv: s.registry.Env, ImageVolumes: s.registry.Volumes,
 		NewAuthority: s.authority.replacement, Images: images{s.registry}, Backups: s.backups, Loads: s.dispatch.Loads,
-		Balancers: s.dispatch.Balancers, Canaries: s.canaries,
+		Balancers: s.dispatch.Balancers, Canaries: s.canaries, Confirmed: s.dispatch.Confirmed,
 		Archives:         s.archives,
 		History:          s.history.Read,
 		CheckDNSProvider: s.zones().Check,

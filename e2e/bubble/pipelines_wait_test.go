@@ -65,3 +65,33 @@ func TestAPipelineWakesASleepingService(t *testing.T) {
 		r.await("sleep", 5*time.Minute, func() bool { return len(r.live("staging")) == 0 })
 	})
 }
+
+func TestAPipelineDoesNotCountAPowerCut(t *testing.T) {
+	const pipelineWait = 2 * time.Minute
+	for name, outage := range map[string]func(*rack){
+		"of the whole rack": func(r *rack) {
+			r.stopServer()
+			r.machines["n1"].powerOff()
+			wait(2 * pipelineWait)
+			r.startServer()
+			wait(3 * time.Second)
+			r.machines["n1"].powerOn()
+		},
+		"of the node, just before the end": func(r *rack) {
+			wait(pipelineWait - 7*time.Second)
+			r.machines["n1"].powerCycle(time.Minute)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, []string{"n1"}, func(r *rack) {
+				r.stageForWait(pipelineWait, "count: 1", "count: 0")
+				r.proposal(api.ProposalWaiting)
+				outage(r)
+				wait(pipelineWait / 2)
+				r.deploymentsAre(0)
+				wait(pipelineWait / 2)
+				r.proposal(api.ProposalDone)
+			})
+		})
+	}
+}

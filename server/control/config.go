@@ -179,6 +179,8 @@ type Config struct {
 	ImageEnv func(ctx context.Context, repo, digest string) ([]string, error)
 	// Loads returns the recently measured load of processes. It may be nil.
 	Loads func() map[api.ProcessID]api.Load
+	// Confirmed returns when a node last confirmed what the state says about its processes. It may be nil.
+	Confirmed func(api.NodeID) time.Time
 	// Balancers returns what routers reported last about their TCP and UDP ports. It may be nil.
 	Balancers func() map[api.NodeID][]api.BalancerStatus
 	// History reads the metrics of this server. It may be nil.

@@ -112,6 +112,8 @@ func (s *Server) nextStep(v *state.View, p *state.Proposal) gateWork {
 	closed := slices.DeleteFunc(v.Gates(p, s.cfg.Now()), func(g api.Gate) bool { return g.Open })
 	test, known := v.Process(p.Test)
 	switch {
+	case len(closed) == 0 && !s.waitIsConfirmed(v, p):
+		return nil
 	case len(closed) == 0:
 		return orFail(s.carryOut)
 	case p.Trying():
@@ -135,6 +137,21 @@ func (s *Server) nextStep(v *state.View, p *state.Proposal) gateWork {
 			Cause: fmt.Sprintf("backup %s has failed; see: slipway apps backups %s", p.Backup, a.Name)})
 	}
 	return nil
+}
+
+// waitIsConfirmed reports whether the nodes that run a build in staging have been heard from since the pipeline's wait
+// ended. After a power cut, the state calls their copies ready until they report, or until they count as down.
+func (s *Server) waitIsConfirmed(v *state.View, p *state.Proposal) bool {
+	if p.Change.From == "" || s.cfg.Confirmed == nil {
+		return true
+	}
+	known := s.cfg.Now()
+	for process := range v.ProcessesOfApp(p.Change.From) {
+		if process.Kind == api.KindService && process.Live() && process.Ready {
+			known = slices.MinFunc([]time.Time{known, s.cfg.Confirmed(process.Node)}, time.Time.Compare)
+		}
+	}
+	return !slices.ContainsFunc(v.Gates(p, known), func(g api.Gate) bool { return g.Name == api.GateWait && !g.Open })
 }
 
 // noteStall makes a step remember why it has failed, until one of its proposal succeeds.

@@ -158,6 +158,20 @@ func (s *Server) Heartbeats() map[api.NodeID]time.Time {
 	return out
 }
 
+// catchUp is how long an agent has after connecting to report what happened while it was away.
+const catchUp = 2 * heartbeatEvery
+
+// Confirmed returns when a node last confirmed what the state says about its processes. It is zero if the node is not
+// connected, or may still be catching up.
+func (s *Server) Confirmed(node api.NodeID) time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if c := s.sessions[node]; c == nil || s.beats[node].Sub(c.began) < catchUp {
+		return time.Time{}
+	}
+	return s.beats[node]
+}
+
 // Register stores what an agent reports about its machine, and answers with the settings of the rack.
 func (s *Server) Register(ctx context.Context, r *pb.RegisterRequest) (*pb.RegisterReply, error) {
 	node, err := pb.Unmarshal[api.Node](r.Node)
@@ -220,6 +234,7 @@ func (s *Server) heard(node api.NodeID) {
 type session struct {
 	node   api.NodeID
 	boot   string // the BootID with which it has registered
+	began  time.Time
 	stream pb.Agents_AttachServer
 	socket *socket
 	end    context.CancelFunc
@@ -284,7 +299,7 @@ func (s *Server) Attach(stream pb.Agents_AttachServer) error {
 	c := &session{node: node, stream: stream, socket: askMachine(ctx, s.cfg.Now()), end: func() { cancel(nil) },
 		changes: first.GetChanges(), peers: digest(first.GetPeers()), names: digest(first.GetNames()),
 		wake: make(chan struct{}, 1), isolates: first.GetIsolation(), routeChanges: first.GetRouteChanges(),
-		upcoming: make(chan *pb.ServerMessage, upcomingMax), boot: registered.BootID}
+		upcoming: make(chan *pb.ServerMessage, upcomingMax), boot: registered.BootID, began: s.cfg.Now()}
 	s.mu.Lock()
 	if c.docs = s.docs; c.docs == nil {
 		s.mu.Unlock()
