@@ -63,6 +63,11 @@ services:
 		wait(5 * time.Second)
 		r.downAre("blip", "web")
 
+		m.sick.Delete(blips[0])
+		r.await("a trouble for one sick copy of two", 30*time.Second, func() bool {
+			list, _ := r.Troubles(r.ctx, "shop")
+			return slices.ContainsFunc(list, func(t api.Trouble) bool { return t.Object == "blip" && t.State == api.TroubleDegraded })
+		})
 		m.sick.Clear()
 		r.await("old release at full strength", 30*time.Second, func() bool {
 			return len(r.servingOf("web")) == 2 && slices.Equal(r.servingOf("blip"), blips) && len(r.servingOf("busy")) == 5

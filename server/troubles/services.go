@@ -131,7 +131,8 @@ func (s *search) hasLogs(p *api.Process) bool {
 
 // missing reports whether copies are missing that are not simply on their way, since when, and why.
 func (s *search) missing(x *service) (since time.Time, evidence []string, missing bool) {
-	if x.ready >= x.want || x.ready > 0 && x.deploying {
+	servingIsSick := x.sick != nil && x.sick.Release != x.tried // the deployment does not report that
+	if x.ready >= x.want || x.ready > 0 && x.deploying && !servingIsSick {
 		return since, nil, false
 	}
 	var lastEnd time.Time
