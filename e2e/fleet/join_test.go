@@ -1,11 +1,14 @@
 package fleet
 
 import (
+	"errors"
 	"net"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"slipway/e2e/need"
 )
 
 // A machine without power sends nothing, even if the server has not yet acknowledged its last message.
@@ -44,7 +47,11 @@ func TestACutLineIsSilent(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.dead.Store(true)
-	if err := a.line.cut(); err != nil {
+	err = a.line.cut()
+	if errors.Is(err, unix.EPERM) { // some kernels ask for CAP_NET_ADMIN
+		need.Root(t)
+	}
+	if err != nil {
 		t.Fatal(err)
 	}
 	before := received()
