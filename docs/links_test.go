@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -52,6 +53,9 @@ func TestMentions(t *testing.T) {
 	t.Parallel()
 	found := 0
 	eachFile(t, func(file, text string) {
+		if !strings.Contains(text, ".md") {
+			return // much faster than the pattern
+		}
 		for _, m := range mentionRule.FindAllStringSubmatch(text, -1) {
 			found++
 			resolve(t, file, m[1], m[2]+anchor(m[3]))
@@ -92,19 +96,27 @@ func resolve(t *testing.T, from, target, fragment string) {
 		t.Errorf("%s refers to %s, which does not exist", from, target)
 		return
 	}
-	if fragment == "" {
-		return
+	if fragment != "" && !slices.Contains(anchorsOf(t, target), fragment) {
+		t.Errorf("%s refers to #%s, which %s does not have", from, fragment, target)
 	}
-	page, err := os.ReadFile(target)
+}
+
+// knownAnchors caches anchorsOf, because most links lead to a few long pages.
+var knownAnchors sync.Map
+
+func anchorsOf(t *testing.T, path string) (all []string) {
+	if known, ok := knownAnchors.Load(path); ok {
+		return known.([]string)
+	}
+	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range headingRule.FindAllStringSubmatch(fenceRule.ReplaceAllString(string(page), ""), -1) {
-		if anchor(m[1]) == fragment {
-			return
-		}
+		all = append(all, anchor(m[1]))
 	}
-	t.Errorf("%s refers to #%s, which %s does not have", from, fragment, target)
+	knownAnchors.Store(path, all)
+	return all
 }
 
 // anchor returns the anchor that GitHub and GitLab give a heading.

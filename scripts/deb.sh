@@ -39,9 +39,9 @@ put() { # put MODE FROM… TO, a directory below the root
 	for to; do :; done
 	install -d "$root/$to"
 	while [ $# -gt 1 ]; do
-		install -m "$mode" "$1" "$root/$to/"
+		printf '%s\0' "$1"
 		shift
-	done
+	done | xargs -0 install -m "$mode" -t "$root/$to"
 }
 put 0755 "$bin/slipway" "$bin/slipwayd" "$bin/sliplog" "$bin/slipbox" usr/bin
 put 0644 packaging/systemd/*.service lib/systemd/system

@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -44,7 +45,7 @@ type Config struct {
 type Console struct {
 	cfg     Config
 	assets  *assets
-	pages   *template.Template
+	pages   func() *template.Template // parsed for the first visitor
 	mux     *http.ServeMux
 	safe    http.Handler
 	streams chan struct{} // has an element for each open stream
@@ -72,7 +73,9 @@ func New(cfg Config) *Console {
 func open(cfg Config, files fs.FS) *Console {
 	c := &Console{cfg: cfg, assets: openAssets(files), mux: http.NewServeMux(), streams: make(chan struct{}, streamsMax),
 		uploads: make(chan struct{}, uploadsMax), hurry: hurryMax, sent: sentForms{all: map[string]func() try{}}}
-	c.pages = template.Must(template.New("").Funcs(c.functions()).ParseFS(files, "*.html"))
+	c.pages = sync.OnceValue(func() *template.Template {
+		return template.Must(template.New("").Funcs(c.functions()).ParseFS(files, "*.html"))
+	})
 	for path, show := range views() {
 		c.mux.HandleFunc("GET "+Path+path, func(w http.ResponseWriter, r *http.Request) { c.show(w, r, show) })
 	}

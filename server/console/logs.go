@@ -339,7 +339,7 @@ func (c *Console) sendLines(out *eventStream, rows []logRow, dropped int) error 
 	for i := range rows {
 		lines[i] = rows[i].LogLine
 	}
-	if err := c.pages.ExecuteTemplate(&b, "log-rows", rows); err != nil {
+	if err := c.pages().ExecuteTemplate(&b, "log-rows", rows); err != nil {
 		return err
 	}
 	return out.send("lines", position(lines, c.cfg.Now()), map[string]any{"html": template.HTML(b.String()),

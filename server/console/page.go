@@ -83,7 +83,7 @@ func (c *Console) render(l *call, p *page) ([]rendered, error) {
 	out := make([]rendered, len(parts))
 	for i, one := range parts {
 		var b bytes.Buffer
-		if err := c.pages.ExecuteTemplate(&b, one.ID, one.Data); err != nil {
+		if err := c.pages().ExecuteTemplate(&b, one.ID, one.Data); err != nil {
 			return nil, err
 		}
 		text := strings.TrimSpace(b.String())
@@ -138,7 +138,7 @@ func (c *Console) write(w http.ResponseWriter, l *call, p *page, status int) {
 // send executes a template as the whole answer.
 func (c *Console) send(w http.ResponseWriter, r *http.Request, name string, data any, status int) {
 	var b bytes.Buffer
-	if err := c.pages.ExecuteTemplate(&b, name, data); err != nil {
+	if err := c.pages().ExecuteTemplate(&b, name, data); err != nil {
 		c.cfg.Log.Error("page of the console not made", "path", r.URL.Path, "err", err)
 		http.Error(w, "the page could not be made; the log of the server says why", http.StatusInternalServerError)
 		return

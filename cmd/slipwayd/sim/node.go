@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"time"
 
@@ -46,7 +47,7 @@ type proc struct {
 	a      api.Assignment
 	l      agent.Local
 	acting agent.Action
-	sent   string // the last status that was queued
+	sent   api.ProcessStatus // the last status that was queued
 	// generation is that of its volumes.
 	generation int32
 }
@@ -114,7 +115,7 @@ func (n *node) connect(s *Server) {
 	n.server, n.session, n.sending, n.registered, n.ackDue, n.seen = s, n.session+1, false, false, true, 0
 	n.outbox = map[api.ProcessID]api.ProcessStatus{}
 	for id, p := range n.procs {
-		p.sent = fmt.Sprint(p.l.Status)
+		p.sent = p.l.Status
 		n.outbox[id] = p.l.Status
 	}
 	n.flush()
@@ -333,8 +334,8 @@ func (n *node) stepAgain(id api.ProcessID) {
 }
 
 func (n *node) report(p *proc) {
-	if doc := fmt.Sprint(p.l.Status); doc != p.sent {
-		p.sent = doc
+	if !reflect.DeepEqual(&p.l.Status, &p.sent) {
+		p.sent = p.l.Status
 		n.outbox[p.a.Process] = p.l.Status
 		n.flush()
 	}
