@@ -78,7 +78,7 @@ func TestAPipelineDoesNotCountAPowerCut(t *testing.T) {
 			r.machines["n1"].powerOn()
 		},
 		"of the node, just before the end": func(r *rack) {
-			wait(pipelineWait - 7*time.Second)
+			wait(pipelineWait - 2*time.Second)
 			r.machines["n1"].powerCycle(time.Minute)
 		},
 	} {
