@@ -2,7 +2,6 @@ package docs
 
 import (
 	"os"
-	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
@@ -14,10 +13,12 @@ func TestGoodWordsHaveTests(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, err := exec.Command("grep", "-rhE", "--include=*_test.go", "^func Test", "..").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	var all strings.Builder
+	eachFile(t, func(file, text string) {
+		if strings.HasSuffix(file, "_test.go") {
+			all.WriteString(text)
+		}
+	})
 	const head = 2
 	for _, row := range regexp.MustCompile(`(?m)^\|.*`).FindAllString(string(page), -1)[head:] {
 		tests := regexp.MustCompile(`\bTest\w+`).FindAllString(row, -1)
@@ -25,7 +26,7 @@ func TestGoodWordsHaveTests(t *testing.T) {
 			t.Errorf("no test in %s", row)
 		}
 		for _, name := range tests {
-			if !strings.Contains(string(all), "func "+name+"(") {
+			if !strings.Contains(all.String(), "\nfunc "+name+"(") {
 				t.Errorf("there is no %s", name)
 			}
 		}
