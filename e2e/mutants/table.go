@@ -42,7 +42,7 @@ func scenario(test string) Finder { return Finder{"./cmd/slipwayd/sim", test} }
 var Mutants = []Mutant{
 	// The replicated log.
 	{"vote without a sync", "cmd/slipwayd/sim/raft.go", "s.disk.term, s.disk.vote = s.term, s.vote\n\treturn true",
-		"return true", storm},
+		"return true", scenario("TestAVoteSurvivesARestart")},
 	{"answer before the entry is on disk", "cmd/slipwayd/sim/raft.go",
 		"\tknown := prev + uint64(len(entries))\n\ts.sync(func() {",
 		"\tknown := prev + uint64(len(entries))\n\ts.later(0, func() {", storm},
