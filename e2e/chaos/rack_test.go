@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -36,6 +37,11 @@ type rack struct {
 // directory returns a new directory, in memory if possible. The tests check what a program leaves behind, not the disk.
 func directory(t *testing.T) string {
 	t.Helper()
+	// A container has 64 MiB there. Each log reserves 16 MiB, and a server without that reserve refuses writes.
+	var memory syscall.Statfs_t
+	if syscall.Statfs("/dev/shm", &memory) != nil || api.Bytes(memory.Bavail)*api.Bytes(memory.Bsize) < api.GiB {
+		return t.TempDir()
+	}
 	dir, err := os.MkdirTemp("/dev/shm", "slipway-chaos-")
 	if err != nil {
 		return t.TempDir()
