@@ -20,7 +20,7 @@ type address struct {
 const (
 	hostText = `([\w.-]+|\[[0-9a-f:]+\])`
 	stores   = `DB|DATABASE|PG|POSTGRES|POSTGRESQL|MYSQL|MARIADB|MSSQL|REDIS|VALKEY|MONGO|MONGODB|MEMCACHED?|RABBITMQ|AMQP|` +
-		`KAFKA|ELASTICSEARCH|OPENSEARCH|MEILISEARCH|CLICKHOUSE|SQS|SUPABASE|RDS|SQL|TYPEORM|DATASOURCE|ELASTIC|ORACLE|` +
+		`KAFKA|ELASTICSEARCH|OPENSEARCH|MEILISEARCH|CLICKHOUSE|SQS|SUPABASE|RDS|SQL|TYPEORM|DATASOURCE|ORACLE|` +
 		`CASSANDRA|COUCHDB|INFLUXDB|NEO4J|NATS|SOLR|TYPESENSE|PGBOUNCER`
 )
 
@@ -34,7 +34,7 @@ var (
 	dsnHost     = pattern.New(`(?i)(?:\b(?:host|server|data source)\s*=\s*(?:tcp:)?|@tcp\()` + hostText)
 	dsnDatabase = pattern.New(`(?i)(?:\b(?:dbname|database|initial catalog)\s*=\s*|\)/)([\w.-]+)`)
 
-	storeVariable = pattern.New(`(?i)^ES_(?:HOSTS?|URL)$|(?:^|_)(?:` + stores + `)(?:_\w*)?` +
+	storeVariable = pattern.New(`(?i)^(?:ES|ELASTIC)_(?:HOSTS?|URL)$|(?:^|_)(?:` + stores + `)(?:_\w*)?` +
 		`(?:HOSTS?|HOSTNAME|HOSTADDR|SERVERS?|ADDR|ADDRESS|BROKERS|ENDPOINT|URL|URI)(?:_(?:WRITER?|RW|PRIMARY|MASTER|\d+))?$`)
 	// storePort matches a host with the standard port of a database or a queue, whatever the setting is called.
 	storePort = pattern.New(`(?i)` + hostText + `(:(?:1433|1521|3306|5432|5672|6379|9042|9092|11211|27017)\b[\w/]*)`)
@@ -52,10 +52,10 @@ func addressesIn(name, text string) (all []address) {
 			all = append(all, addressesInLine(line)...)
 		}
 	}
+	isFile := strings.HasPrefix(text, "sqlite") || strings.HasPrefix(text, "file:")
 	switch at, isHost := addressOf(text); {
 	case len(all) > 0:
-	case strings.HasPrefix(text, "sqlite"), strings.HasPrefix(text, "file:"):
-	case isHost && storeVariable.MatchString(name):
+	case isHost && !isFile && storeVariable.MatchString(name):
 		all = append(all, at)
 	case bucketVariable.MatchString(name) && bucketName.MatchString(text) && text != api.BucketName:
 		all = append(all, address{rest: text})

@@ -57,6 +57,8 @@ func TestRoutesToDataOutsideAClone(t *testing.T) {
 		{env: "DB_HOST=db.example|DB_DATABASE=live", chosen: "DB_NAME=staging", want: "DB_HOST"},
 		{more: "variables: {DB_NAME: live}", env: "DB_HOST=db.example", chosen: "DB_NAME=staging", want: "DB_HOST"},
 		{env: "DB_HOST=web.app.com", want: "DB_HOST"},
+		{env: "AWS_BUCKET=sqlite-backups", want: "AWS_BUCKET"},
+		{env: "ELASTIC_HOST=a.example|ELASTIC_APM_SERVER_URL=https://apm.example", want: "ELASTIC_HOST"},
 		{env: "AWS_BUCKET=uploads", want: "AWS_BUCKET"},
 		{env: "AWS_BUCKET=uploads|AWS_ENDPOINT=http://minio:9000"},
 		{env: "DB_HOST=db|PGHOST=/run/postgresql|REDIS_URL=redis://127.0.0.1|DB_URL=sqlite://data.db|DB_URI=./a.db"},
