@@ -38,6 +38,10 @@ type Assignment struct {
 	Portless bool `json:"portless,omitempty"`
 	// Connections is that of ResourceInfo, for the server of a resource. With it, the node notices when that is full.
 	Connections []string `json:"connections,omitempty"`
+	// Exclusive means that the process must never run beside its successor. It may need a lease, see Agents.RenewLease.
+	Exclusive bool `json:"exclusive,omitempty"`
+	// Replicated means that it is a server of a database with standbys, whose role may change at any time.
+	Replicated bool `json:"replicated,omitempty"`
 	// Users is nil if its users are those of the node.
 	Users *Users `json:"users,omitempty"`
 	// Purge means that the app is deleted for good: the data of the service is deleted with the process.
@@ -94,6 +98,10 @@ type Heartbeat struct {
 	WireGuard *WireGuard `json:"wireguard,omitempty"`
 	// Paths is nil while the agent does not know them yet.
 	Paths *Paths `json:"paths,omitempty"`
+	// Conditions has the faults that the agent has found. It is nil while the agent does not know them yet.
+	Conditions *NodeConditions `json:"conditions,omitempty"`
+	// Reaches lists the nodes that the leader does not hear, but that answer this node now; nil for none.
+	Reaches *[]NodeID `json:"reaches,omitempty"`
 }
 
 // Loads is the usage of each process.

@@ -15,7 +15,11 @@ type NodeStatus string
 // The statuses of a node.
 const (
 	NodeReady NodeStatus = "ready"
-	NodeDown  NodeStatus = "down"
+	// NodeUnreachable means that the leader does not hear the node, but its processes may well be serving: other nodes
+	// still reach it, or so many nodes are silent that the fault is probably elsewhere.
+	NodeUnreachable NodeStatus = "unreachable"
+	// NodeDown means that no other node reaches it either, or that it has shut down.
+	NodeDown NodeStatus = "down"
 )
 
 // Node is a machine that runs the agent. The agent reports the first part when it registers; operators and servers set
@@ -77,6 +81,19 @@ type Node struct {
 	WireGuard *WireGuard `json:"wireguard,omitzero" since:"12"`
 	// Paths is what the agent last reported; nil if it has tested no other node yet.
 	Paths *Paths `json:"paths,omitzero" since:"13"`
+	// Conditions are the faults that the node has now.
+	Conditions NodeConditions `json:"conditions,omitempty" since:"14"`
+	// Outage is set from when the node falls silent until it returns. Outages has the start of the last few, oldest first.
+	Outage  *NodeOutage `json:"outage,omitzero" since:"14"`
+	Outages []time.Time `json:"outages,omitempty" since:"14"`
+}
+
+// NodeOutage is a period in which the leader does not hear a node.
+type NodeOutage struct {
+	Since time.Time `json:"since,omitzero" since:"14"`
+	// Unleased lists the singletons and timer runs that had no lease, because no other node could have taken over. They
+	// never stop by themselves, so they get no successor until the node returns or is removed.
+	Unleased []ProcessID `json:"unleased,omitempty" since:"14"`
 }
 
 // Twin is a second machine with the identity of a node, such as one that started from a copy of its disk.
@@ -121,7 +138,9 @@ func Platforms(nodes iter.Seq[*Node]) []string {
 func (n *Node) Available() Amount { return n.Capacity.Sub(n.Reserved) }
 
 // Eligible reports whether new processes may be placed on the node.
-func (n *Node) Eligible() bool { return n.Status == NodeReady && !n.Cordoned && !n.Draining }
+func (n *Node) Eligible() bool {
+	return n.Status == NodeReady && !n.Cordoned && !n.Draining && n.Conditions.With(NodeEffectUnusable) == nil
+}
 
 // Alike reports whether two records of a node are the same for constraints.
 func (n *Node) Alike(o *Node) bool {

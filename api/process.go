@@ -168,6 +168,8 @@ type Process struct {
 	Ready bool `json:"ready,omitempty"`
 	// Held means that it is the primary of a database, and that no client may reach it until its role is confirmed.
 	Held bool `json:"held,omitzero" since:"12"`
+	// Displaced says whether a copy has given up its slot to a successor.
+	Displaced Displacement `json:"displaced,omitzero" since:"14"`
 	// Generation is the generation of the volumes that it got with its node. 0 means the first. It stands here to share
 	// eight bytes with the flags.
 	Generation int32     `json:"generation,omitzero" since:"12"`
@@ -259,6 +261,11 @@ type ProcessStatus struct {
 	// it for lack of memory, while it ran on.
 	NoVolume bool   `json:"no_volume,omitzero" since:"13"`
 	Kills    uint16 `json:"kills,omitzero" since:"13"`
+	// NodeFault means that it ended, or did not start, because of its node: a failed engine or disk, or an expired
+	// lease. The servers record it as lost, so it costs its release or its task no attempt.
+	NodeFault bool `json:"node_fault,omitzero" since:"14"`
+	// Restarts counts how often the node has restarted it in place, while no server answered.
+	Restarts uint8 `json:"restarts,omitzero" since:"14"`
 	// OOM means that the kernel killed the process because of its memory limit. PeakMemory is the most memory it used.
 	OOM        bool  `json:"oom,omitempty"`
 	PeakMemory Bytes `json:"peak_memory,omitempty"`

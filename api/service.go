@@ -99,6 +99,8 @@ type ServiceSpec struct {
 	Scale Scale `json:"scale"`
 	// Agent runs one copy on every eligible node instead of Scale.Count copies.
 	Agent bool `json:"agent,omitempty"`
+	// NoLease prefers availability: a singleton is replaced as soon as its node is silent, and may then run twice.
+	NoLease bool `json:"no_lease,omitzero" since:"14"`
 	// Singleton services never have two copies at once.
 	Singleton  bool            `json:"singleton,omitempty"`
 	Init       bool            `json:"init,omitempty"`

@@ -13,6 +13,8 @@ type Timer struct {
 	// Concurrency says what happens if a run is due before the last one has ended: "allow" starts it anyway, "forbid"
 	// skips it, and "replace" stops the last one.
 	Concurrency string `json:"concurrency,omitzero" since:"3"`
+	// NoLease prefers availability: with "forbid", a run on a silent node goes on, and does not hold up the next one.
+	NoLease bool `json:"no_lease,omitzero" since:"14"`
 	// Parallel is how many processes each run has.
 	Parallel int `json:"parallel,omitzero" since:"3"`
 	// Job is the job that each run starts, in place of processes. Service is that of the job.

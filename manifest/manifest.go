@@ -113,7 +113,7 @@ func (m *Manifest) Schedules() (out []api.Timer) {
 	for _, t := range m.Timers {
 		out = append(out, api.Timer{
 			Name: t.Name, Service: t.Service, Schedule: t.Schedule, Timezone: t.Timezone,
-			Concurrency: t.Concurrency, Parallel: t.Parallel, Job: t.Job,
+			Concurrency: t.Concurrency, Parallel: t.Parallel, Job: t.Job, NoLease: t.NoLease,
 		})
 	}
 	return out

@@ -25,6 +25,8 @@ type Timer struct {
 	Source  string   `json:"command"`
 	// Concurrency is allow, forbid or replace.
 	Concurrency string `json:"concurrency"`
+	// NoLease is set by "lease: false".
+	NoLease bool `json:"no_lease,omitempty"`
 	// Parallel is the number of processes that each run starts.
 	Parallel int `json:"parallel"`
 	// Job is the job that each run starts; "" if it runs Command. With one, Command has the parameters as NAME=VALUE.
@@ -44,7 +46,12 @@ func (l *loader) timer(f tree.Field, m *Manifest) Timer {
 		Source:      tree.Written(n.Get("command")),
 		Concurrency: strings.ToLower(n.Get("concurrency").String("allow")),
 		Parallel:    n.Get("parallelCount").Number(1),
+		NoLease:     !n.Get("lease").Flag(true),
 		node:        n,
+	}
+	if lease := n.Get("lease"); lease != nil && t.Concurrency != "forbid" {
+		l.Problem(lease, "timer %s sets lease, but its runs may overlap anyway", tree.Short(f.Name)).
+			Hint("add concurrency: forbid, or remove lease")
 	}
 	if t.Job = api.JobName(n.Get("job").String("")); t.Job != "" {
 		l.timedJob(m, &t)

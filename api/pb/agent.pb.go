@@ -69,7 +69,112 @@ func (x ShutDownRequest_Step) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ShutDownRequest_Step.Descriptor instead.
 func (ShutDownRequest_Step) EnumDescriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{0, 0}
+	return file_agent_proto_rawDescGZIP(), []int{2, 0}
+}
+
+type RenewLeaseRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RenewLeaseRequest) Reset() {
+	*x = RenewLeaseRequest{}
+	mi := &file_agent_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RenewLeaseRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RenewLeaseRequest) ProtoMessage() {}
+
+func (x *RenewLeaseRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RenewLeaseRequest.ProtoReflect.Descriptor instead.
+func (*RenewLeaseRequest) Descriptor() ([]byte, []int) {
+	return file_agent_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *RenewLeaseRequest) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+// RenewLeaseReply lists the live exclusive processes of the node. The lease of any other process is not renewed.
+type RenewLeaseReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	DurationMs    int64                  `protobuf:"varint,1,opt,name=duration_ms,json=durationMs,proto3" json:"duration_ms,omitempty"` // counted from when the request was sent
+	Leased        []string               `protobuf:"bytes,2,rep,name=leased,proto3" json:"leased,omitempty"`                            // api.ProcessID
+	Exempt        []string               `protobuf:"bytes,3,rep,name=exempt,proto3" json:"exempt,omitempty"`                            // api.ProcessID: they need no lease, because no other node could take over
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RenewLeaseReply) Reset() {
+	*x = RenewLeaseReply{}
+	mi := &file_agent_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RenewLeaseReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RenewLeaseReply) ProtoMessage() {}
+
+func (x *RenewLeaseReply) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RenewLeaseReply.ProtoReflect.Descriptor instead.
+func (*RenewLeaseReply) Descriptor() ([]byte, []int) {
+	return file_agent_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *RenewLeaseReply) GetDurationMs() int64 {
+	if x != nil {
+		return x.DurationMs
+	}
+	return 0
+}
+
+func (x *RenewLeaseReply) GetLeased() []string {
+	if x != nil {
+		return x.Leased
+	}
+	return nil
+}
+
+func (x *RenewLeaseReply) GetExempt() []string {
+	if x != nil {
+		return x.Exempt
+	}
+	return nil
 }
 
 type ShutDownRequest struct {
@@ -82,7 +187,7 @@ type ShutDownRequest struct {
 
 func (x *ShutDownRequest) Reset() {
 	*x = ShutDownRequest{}
-	mi := &file_agent_proto_msgTypes[0]
+	mi := &file_agent_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -94,7 +199,7 @@ func (x *ShutDownRequest) String() string {
 func (*ShutDownRequest) ProtoMessage() {}
 
 func (x *ShutDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[0]
+	mi := &file_agent_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -107,7 +212,7 @@ func (x *ShutDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutDownRequest.ProtoReflect.Descriptor instead.
 func (*ShutDownRequest) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{0}
+	return file_agent_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *ShutDownRequest) GetNode() string {
@@ -133,7 +238,7 @@ type ShutDownReply struct {
 
 func (x *ShutDownReply) Reset() {
 	*x = ShutDownReply{}
-	mi := &file_agent_proto_msgTypes[1]
+	mi := &file_agent_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -145,7 +250,7 @@ func (x *ShutDownReply) String() string {
 func (*ShutDownReply) ProtoMessage() {}
 
 func (x *ShutDownReply) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[1]
+	mi := &file_agent_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -158,7 +263,7 @@ func (x *ShutDownReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutDownReply.ProtoReflect.Descriptor instead.
 func (*ShutDownReply) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{1}
+	return file_agent_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ShutDownReply) GetWaits() string {
@@ -172,13 +277,14 @@ type RegisterRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          []byte                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`          // api.Node
 	Protocol      uint32                 `protobuf:"varint,2,opt,name=protocol,proto3" json:"protocol,omitempty"` // pb.Protocol of the agent; 0 is 1
+	Revived       []string               `protobuf:"bytes,3,rep,name=revived,proto3" json:"revived,omitempty"`    // api.ProcessID: copies that the node has restarted by itself since it booted
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RegisterRequest) Reset() {
 	*x = RegisterRequest{}
-	mi := &file_agent_proto_msgTypes[2]
+	mi := &file_agent_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -190,7 +296,7 @@ func (x *RegisterRequest) String() string {
 func (*RegisterRequest) ProtoMessage() {}
 
 func (x *RegisterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[2]
+	mi := &file_agent_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -203,7 +309,7 @@ func (x *RegisterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterRequest.ProtoReflect.Descriptor instead.
 func (*RegisterRequest) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{2}
+	return file_agent_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *RegisterRequest) GetNode() []byte {
@@ -218,6 +324,13 @@ func (x *RegisterRequest) GetProtocol() uint32 {
 		return x.Protocol
 	}
 	return 0
+}
+
+func (x *RegisterRequest) GetRevived() []string {
+	if x != nil {
+		return x.Revived
+	}
+	return nil
 }
 
 type RegisterReply struct {
@@ -235,7 +348,7 @@ type RegisterReply struct {
 
 func (x *RegisterReply) Reset() {
 	*x = RegisterReply{}
-	mi := &file_agent_proto_msgTypes[3]
+	mi := &file_agent_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -247,7 +360,7 @@ func (x *RegisterReply) String() string {
 func (*RegisterReply) ProtoMessage() {}
 
 func (x *RegisterReply) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[3]
+	mi := &file_agent_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -260,7 +373,7 @@ func (x *RegisterReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterReply.ProtoReflect.Descriptor instead.
 func (*RegisterReply) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{3}
+	return file_agent_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *RegisterReply) GetRack() string {
@@ -332,7 +445,7 @@ type AgentMessage struct {
 
 func (x *AgentMessage) Reset() {
 	*x = AgentMessage{}
-	mi := &file_agent_proto_msgTypes[4]
+	mi := &file_agent_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -344,7 +457,7 @@ func (x *AgentMessage) String() string {
 func (*AgentMessage) ProtoMessage() {}
 
 func (x *AgentMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[4]
+	mi := &file_agent_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -357,7 +470,7 @@ func (x *AgentMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgentMessage.ProtoReflect.Descriptor instead.
 func (*AgentMessage) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{4}
+	return file_agent_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *AgentMessage) GetKind() isAgentMessage_Kind {
@@ -477,7 +590,7 @@ type Statuses struct {
 
 func (x *Statuses) Reset() {
 	*x = Statuses{}
-	mi := &file_agent_proto_msgTypes[5]
+	mi := &file_agent_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -489,7 +602,7 @@ func (x *Statuses) String() string {
 func (*Statuses) ProtoMessage() {}
 
 func (x *Statuses) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[5]
+	mi := &file_agent_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -502,7 +615,7 @@ func (x *Statuses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Statuses.ProtoReflect.Descriptor instead.
 func (*Statuses) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{5}
+	return file_agent_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Statuses) GetSeq() uint64 {
@@ -540,7 +653,7 @@ type ServerMessage struct {
 
 func (x *ServerMessage) Reset() {
 	*x = ServerMessage{}
-	mi := &file_agent_proto_msgTypes[6]
+	mi := &file_agent_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -552,7 +665,7 @@ func (x *ServerMessage) String() string {
 func (*ServerMessage) ProtoMessage() {}
 
 func (x *ServerMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[6]
+	mi := &file_agent_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -565,7 +678,7 @@ func (x *ServerMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerMessage.ProtoReflect.Descriptor instead.
 func (*ServerMessage) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{6}
+	return file_agent_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ServerMessage) GetKind() isServerMessage_Kind {
@@ -742,7 +855,7 @@ type Upcoming struct {
 
 func (x *Upcoming) Reset() {
 	*x = Upcoming{}
-	mi := &file_agent_proto_msgTypes[7]
+	mi := &file_agent_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -754,7 +867,7 @@ func (x *Upcoming) String() string {
 func (*Upcoming) ProtoMessage() {}
 
 func (x *Upcoming) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[7]
+	mi := &file_agent_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -767,7 +880,7 @@ func (x *Upcoming) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Upcoming.ProtoReflect.Descriptor instead.
 func (*Upcoming) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{7}
+	return file_agent_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Upcoming) GetApp() string {
@@ -805,7 +918,7 @@ type AssignmentSet struct {
 
 func (x *AssignmentSet) Reset() {
 	*x = AssignmentSet{}
-	mi := &file_agent_proto_msgTypes[8]
+	mi := &file_agent_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -817,7 +930,7 @@ func (x *AssignmentSet) String() string {
 func (*AssignmentSet) ProtoMessage() {}
 
 func (x *AssignmentSet) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[8]
+	mi := &file_agent_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -830,7 +943,7 @@ func (x *AssignmentSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignmentSet.ProtoReflect.Descriptor instead.
 func (*AssignmentSet) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{8}
+	return file_agent_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *AssignmentSet) GetVersion() uint64 {
@@ -873,7 +986,7 @@ type Routes struct {
 
 func (x *Routes) Reset() {
 	*x = Routes{}
-	mi := &file_agent_proto_msgTypes[9]
+	mi := &file_agent_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -885,7 +998,7 @@ func (x *Routes) String() string {
 func (*Routes) ProtoMessage() {}
 
 func (x *Routes) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[9]
+	mi := &file_agent_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -898,7 +1011,7 @@ func (x *Routes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Routes.ProtoReflect.Descriptor instead.
 func (*Routes) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{9}
+	return file_agent_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Routes) GetVersion() uint64 {
@@ -935,7 +1048,7 @@ type Names struct {
 
 func (x *Names) Reset() {
 	*x = Names{}
-	mi := &file_agent_proto_msgTypes[10]
+	mi := &file_agent_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -947,7 +1060,7 @@ func (x *Names) String() string {
 func (*Names) ProtoMessage() {}
 
 func (x *Names) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[10]
+	mi := &file_agent_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -960,7 +1073,7 @@ func (x *Names) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Names.ProtoReflect.Descriptor instead.
 func (*Names) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{10}
+	return file_agent_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Names) GetChange() bool {
@@ -996,7 +1109,7 @@ type Name struct {
 
 func (x *Name) Reset() {
 	*x = Name{}
-	mi := &file_agent_proto_msgTypes[11]
+	mi := &file_agent_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1008,7 +1121,7 @@ func (x *Name) String() string {
 func (*Name) ProtoMessage() {}
 
 func (x *Name) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[11]
+	mi := &file_agent_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1021,7 +1134,7 @@ func (x *Name) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Name.ProtoReflect.Descriptor instead.
 func (*Name) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{11}
+	return file_agent_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Name) GetName() string {
@@ -1058,7 +1171,7 @@ type Peers struct {
 
 func (x *Peers) Reset() {
 	*x = Peers{}
-	mi := &file_agent_proto_msgTypes[12]
+	mi := &file_agent_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1070,7 +1183,7 @@ func (x *Peers) String() string {
 func (*Peers) ProtoMessage() {}
 
 func (x *Peers) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[12]
+	mi := &file_agent_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1083,7 +1196,7 @@ func (x *Peers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Peers.ProtoReflect.Descriptor instead.
 func (*Peers) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{12}
+	return file_agent_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Peers) GetChange() bool {
@@ -1116,7 +1229,7 @@ type PeerList struct {
 
 func (x *PeerList) Reset() {
 	*x = PeerList{}
-	mi := &file_agent_proto_msgTypes[13]
+	mi := &file_agent_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1128,7 +1241,7 @@ func (x *PeerList) String() string {
 func (*PeerList) ProtoMessage() {}
 
 func (x *PeerList) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[13]
+	mi := &file_agent_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1141,7 +1254,7 @@ func (x *PeerList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerList.ProtoReflect.Descriptor instead.
 func (*PeerList) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{13}
+	return file_agent_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PeerList) GetPeer() []*Peer {
@@ -1159,13 +1272,14 @@ type Peer struct {
 	Encryption    string                 `protobuf:"bytes,4,opt,name=encryption,proto3" json:"encryption,omitempty"` // api.EncryptionPhase of the rack; the next two are only set with it
 	Wireguard     []byte                 `protobuf:"bytes,5,opt,name=wireguard,proto3" json:"wireguard,omitempty"`   // api.WireGuard; empty if the node has reported none
 	Down          bool                   `protobuf:"varint,6,opt,name=down,proto3" json:"down,omitempty"`
+	Silent        bool                   `protobuf:"varint,7,opt,name=silent,proto3" json:"silent,omitempty"` // the leader does not hear it; agents say in their heartbeats whether they reach it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Peer) Reset() {
 	*x = Peer{}
-	mi := &file_agent_proto_msgTypes[14]
+	mi := &file_agent_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1177,7 +1291,7 @@ func (x *Peer) String() string {
 func (*Peer) ProtoMessage() {}
 
 func (x *Peer) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[14]
+	mi := &file_agent_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1190,7 +1304,7 @@ func (x *Peer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Peer.ProtoReflect.Descriptor instead.
 func (*Peer) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{14}
+	return file_agent_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Peer) GetNode() string {
@@ -1235,6 +1349,13 @@ func (x *Peer) GetDown() bool {
 	return false
 }
 
+func (x *Peer) GetSilent() bool {
+	if x != nil {
+		return x.Silent
+	}
+	return false
+}
+
 // Isolation says who may call whom. It comes before the assignments that it is about.
 type Isolation struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1246,7 +1367,7 @@ type Isolation struct {
 
 func (x *Isolation) Reset() {
 	*x = Isolation{}
-	mi := &file_agent_proto_msgTypes[15]
+	mi := &file_agent_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1258,7 +1379,7 @@ func (x *Isolation) String() string {
 func (*Isolation) ProtoMessage() {}
 
 func (x *Isolation) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[15]
+	mi := &file_agent_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1271,7 +1392,7 @@ func (x *Isolation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Isolation.ProtoReflect.Descriptor instead.
 func (*Isolation) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{15}
+	return file_agent_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Isolation) GetPolicy() []byte {
@@ -1298,7 +1419,7 @@ type Servers struct {
 
 func (x *Servers) Reset() {
 	*x = Servers{}
-	mi := &file_agent_proto_msgTypes[16]
+	mi := &file_agent_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1310,7 +1431,7 @@ func (x *Servers) String() string {
 func (*Servers) ProtoMessage() {}
 
 func (x *Servers) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[16]
+	mi := &file_agent_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1323,7 +1444,7 @@ func (x *Servers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Servers.ProtoReflect.Descriptor instead.
 func (*Servers) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{16}
+	return file_agent_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Servers) GetServer() []*ServerAddress {
@@ -1343,7 +1464,7 @@ type Drains struct {
 
 func (x *Drains) Reset() {
 	*x = Drains{}
-	mi := &file_agent_proto_msgTypes[17]
+	mi := &file_agent_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1355,7 +1476,7 @@ func (x *Drains) String() string {
 func (*Drains) ProtoMessage() {}
 
 func (x *Drains) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[17]
+	mi := &file_agent_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1368,7 +1489,7 @@ func (x *Drains) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drains.ProtoReflect.Descriptor instead.
 func (*Drains) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{17}
+	return file_agent_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Drains) GetDrain() [][]byte {
@@ -1388,7 +1509,7 @@ type ServerAddress struct {
 
 func (x *ServerAddress) Reset() {
 	*x = ServerAddress{}
-	mi := &file_agent_proto_msgTypes[18]
+	mi := &file_agent_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1400,7 +1521,7 @@ func (x *ServerAddress) String() string {
 func (*ServerAddress) ProtoMessage() {}
 
 func (x *ServerAddress) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[18]
+	mi := &file_agent_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1413,7 +1534,7 @@ func (x *ServerAddress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerAddress.ProtoReflect.Descriptor instead.
 func (*ServerAddress) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{18}
+	return file_agent_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ServerAddress) GetAddr() string {
@@ -1439,7 +1560,7 @@ type FetchSourceRequest struct {
 
 func (x *FetchSourceRequest) Reset() {
 	*x = FetchSourceRequest{}
-	mi := &file_agent_proto_msgTypes[19]
+	mi := &file_agent_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1451,7 +1572,7 @@ func (x *FetchSourceRequest) String() string {
 func (*FetchSourceRequest) ProtoMessage() {}
 
 func (x *FetchSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[19]
+	mi := &file_agent_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1464,7 +1585,7 @@ func (x *FetchSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchSourceRequest.ProtoReflect.Descriptor instead.
 func (*FetchSourceRequest) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{19}
+	return file_agent_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *FetchSourceRequest) GetDigest() string {
@@ -1483,7 +1604,7 @@ type Chunk struct {
 
 func (x *Chunk) Reset() {
 	*x = Chunk{}
-	mi := &file_agent_proto_msgTypes[20]
+	mi := &file_agent_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1495,7 +1616,7 @@ func (x *Chunk) String() string {
 func (*Chunk) ProtoMessage() {}
 
 func (x *Chunk) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[20]
+	mi := &file_agent_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1508,7 +1629,7 @@ func (x *Chunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Chunk.ProtoReflect.Descriptor instead.
 func (*Chunk) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{20}
+	return file_agent_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Chunk) GetData() []byte {
@@ -1527,7 +1648,7 @@ type IssueCertificateRequest struct {
 
 func (x *IssueCertificateRequest) Reset() {
 	*x = IssueCertificateRequest{}
-	mi := &file_agent_proto_msgTypes[21]
+	mi := &file_agent_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1539,7 +1660,7 @@ func (x *IssueCertificateRequest) String() string {
 func (*IssueCertificateRequest) ProtoMessage() {}
 
 func (x *IssueCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[21]
+	mi := &file_agent_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1552,7 +1673,7 @@ func (x *IssueCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueCertificateRequest.ProtoReflect.Descriptor instead.
 func (*IssueCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{21}
+	return file_agent_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *IssueCertificateRequest) GetHost() []string {
@@ -1571,7 +1692,7 @@ type GetCertificateRequest struct {
 
 func (x *GetCertificateRequest) Reset() {
 	*x = GetCertificateRequest{}
-	mi := &file_agent_proto_msgTypes[22]
+	mi := &file_agent_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1583,7 +1704,7 @@ func (x *GetCertificateRequest) String() string {
 func (*GetCertificateRequest) ProtoMessage() {}
 
 func (x *GetCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[22]
+	mi := &file_agent_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1596,7 +1717,7 @@ func (x *GetCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCertificateRequest.ProtoReflect.Descriptor instead.
 func (*GetCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{22}
+	return file_agent_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *GetCertificateRequest) GetId() string {
@@ -1615,7 +1736,7 @@ type IssueCertificateReply struct {
 
 func (x *IssueCertificateReply) Reset() {
 	*x = IssueCertificateReply{}
-	mi := &file_agent_proto_msgTypes[23]
+	mi := &file_agent_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1627,7 +1748,7 @@ func (x *IssueCertificateReply) String() string {
 func (*IssueCertificateReply) ProtoMessage() {}
 
 func (x *IssueCertificateReply) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[23]
+	mi := &file_agent_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1640,7 +1761,7 @@ func (x *IssueCertificateReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueCertificateReply.ProtoReflect.Descriptor instead.
 func (*IssueCertificateReply) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{23}
+	return file_agent_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *IssueCertificateReply) GetPem() []byte {
@@ -1655,7 +1776,14 @@ var File_agent_proto protoreflect.FileDescriptor
 const file_agent_proto_rawDesc = "" +
 	"\n" +
 	"\vagent.proto\x12\n" +
-	"slipway.v1\x1a\rcontrol.proto\"\x82\x01\n" +
+	"slipway.v1\x1a\rcontrol.proto\"'\n" +
+	"\x11RenewLeaseRequest\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\"b\n" +
+	"\x0fRenewLeaseReply\x12\x1f\n" +
+	"\vduration_ms\x18\x01 \x01(\x03R\n" +
+	"durationMs\x12\x16\n" +
+	"\x06leased\x18\x02 \x03(\tR\x06leased\x12\x16\n" +
+	"\x06exempt\x18\x03 \x03(\tR\x06exempt\"\x82\x01\n" +
 	"\x0fShutDownRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x124\n" +
 	"\x04step\x18\x02 \x01(\x0e2 .slipway.v1.ShutDownRequest.StepR\x04step\"%\n" +
@@ -1664,10 +1792,11 @@ const file_agent_proto_rawDesc = "" +
 	"\x04STOP\x10\x01\x12\b\n" +
 	"\x04GONE\x10\x02\"%\n" +
 	"\rShutDownReply\x12\x14\n" +
-	"\x05waits\x18\x01 \x01(\tR\x05waits\"A\n" +
+	"\x05waits\x18\x01 \x01(\tR\x05waits\"[\n" +
 	"\x0fRegisterRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\fR\x04node\x12\x1a\n" +
-	"\bprotocol\x18\x02 \x01(\rR\bprotocol\"\xcb\x01\n" +
+	"\bprotocol\x18\x02 \x01(\rR\bprotocol\x12\x18\n" +
+	"\arevived\x18\x03 \x03(\tR\arevived\"\xcb\x01\n" +
 	"\rRegisterReply\x12\x12\n" +
 	"\x04rack\x18\x01 \x01(\tR\x04rack\x12\x16\n" +
 	"\x06domain\x18\x02 \x01(\tR\x06domain\x12\x1d\n" +
@@ -1734,7 +1863,7 @@ const file_agent_proto_rawDesc = "" +
 	"\x04list\x18\x03 \x01(\fR\x04list\x12\x16\n" +
 	"\x06digest\x18\x04 \x01(\x06R\x06digestJ\x04\b\x01\x10\x02\"0\n" +
 	"\bPeerList\x12$\n" +
-	"\x04peer\x18\x01 \x03(\v2\x10.slipway.v1.PeerR\x04peer\"\x98\x01\n" +
+	"\x04peer\x18\x01 \x03(\v2\x10.slipway.v1.PeerR\x04peer\"\xb0\x01\n" +
 	"\x04Peer\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04addr\x18\x02 \x01(\tR\x04addr\x12\x16\n" +
@@ -1743,7 +1872,8 @@ const file_agent_proto_rawDesc = "" +
 	"encryption\x18\x04 \x01(\tR\n" +
 	"encryption\x12\x1c\n" +
 	"\twireguard\x18\x05 \x01(\fR\twireguard\x12\x12\n" +
-	"\x04down\x18\x06 \x01(\bR\x04down\"T\n" +
+	"\x04down\x18\x06 \x01(\bR\x04down\x12\x16\n" +
+	"\x06silent\x18\a \x01(\bR\x06silent\"T\n" +
 	"\tIsolation\x12\x16\n" +
 	"\x06policy\x18\x01 \x01(\fR\x06policy\x12/\n" +
 	"\taddresses\x18\x02 \x01(\v2\x11.slipway.v1.NamesR\taddresses\"<\n" +
@@ -1763,7 +1893,7 @@ const file_agent_proto_rawDesc = "" +
 	"\x15GetCertificateRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\")\n" +
 	"\x15IssueCertificateReply\x12\x10\n" +
-	"\x03pem\x18\x01 \x01(\fR\x03pem2\xff\x03\n" +
+	"\x03pem\x18\x01 \x01(\fR\x03pem2\xc9\x04\n" +
 	"\x06Agents\x12B\n" +
 	"\bRegister\x12\x1b.slipway.v1.RegisterRequest\x1a\x19.slipway.v1.RegisterReply\x12A\n" +
 	"\x06Attach\x12\x18.slipway.v1.AgentMessage\x1a\x19.slipway.v1.ServerMessage(\x010\x01\x122\n" +
@@ -1771,7 +1901,9 @@ const file_agent_proto_rawDesc = "" +
 	"\vFetchSource\x12\x1e.slipway.v1.FetchSourceRequest\x1a\x11.slipway.v1.Chunk0\x01\x12Z\n" +
 	"\x10IssueCertificate\x12#.slipway.v1.IssueCertificateRequest\x1a!.slipway.v1.IssueCertificateReply\x12V\n" +
 	"\x0eGetCertificate\x12!.slipway.v1.GetCertificateRequest\x1a!.slipway.v1.IssueCertificateReply\x12B\n" +
-	"\bShutDown\x12\x1b.slipway.v1.ShutDownRequest\x1a\x19.slipway.v1.ShutDownReplyB\x10Z\x0eslipway/api/pbb\x06proto3"
+	"\bShutDown\x12\x1b.slipway.v1.ShutDownRequest\x1a\x19.slipway.v1.ShutDownReply\x12H\n" +
+	"\n" +
+	"RenewLease\x12\x1d.slipway.v1.RenewLeaseRequest\x1a\x1b.slipway.v1.RenewLeaseReplyB\x10Z\x0eslipway/api/pbb\x06proto3"
 
 var (
 	file_agent_proto_rawDescOnce sync.Once
@@ -1786,71 +1918,75 @@ func file_agent_proto_rawDescGZIP() []byte {
 }
 
 var file_agent_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_agent_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_agent_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_agent_proto_goTypes = []any{
 	(ShutDownRequest_Step)(0),       // 0: slipway.v1.ShutDownRequest.Step
-	(*ShutDownRequest)(nil),         // 1: slipway.v1.ShutDownRequest
-	(*ShutDownReply)(nil),           // 2: slipway.v1.ShutDownReply
-	(*RegisterRequest)(nil),         // 3: slipway.v1.RegisterRequest
-	(*RegisterReply)(nil),           // 4: slipway.v1.RegisterReply
-	(*AgentMessage)(nil),            // 5: slipway.v1.AgentMessage
-	(*Statuses)(nil),                // 6: slipway.v1.Statuses
-	(*ServerMessage)(nil),           // 7: slipway.v1.ServerMessage
-	(*Upcoming)(nil),                // 8: slipway.v1.Upcoming
-	(*AssignmentSet)(nil),           // 9: slipway.v1.AssignmentSet
-	(*Routes)(nil),                  // 10: slipway.v1.Routes
-	(*Names)(nil),                   // 11: slipway.v1.Names
-	(*Name)(nil),                    // 12: slipway.v1.Name
-	(*Peers)(nil),                   // 13: slipway.v1.Peers
-	(*PeerList)(nil),                // 14: slipway.v1.PeerList
-	(*Peer)(nil),                    // 15: slipway.v1.Peer
-	(*Isolation)(nil),               // 16: slipway.v1.Isolation
-	(*Servers)(nil),                 // 17: slipway.v1.Servers
-	(*Drains)(nil),                  // 18: slipway.v1.Drains
-	(*ServerAddress)(nil),           // 19: slipway.v1.ServerAddress
-	(*FetchSourceRequest)(nil),      // 20: slipway.v1.FetchSourceRequest
-	(*Chunk)(nil),                   // 21: slipway.v1.Chunk
-	(*IssueCertificateRequest)(nil), // 22: slipway.v1.IssueCertificateRequest
-	(*GetCertificateRequest)(nil),   // 23: slipway.v1.GetCertificateRequest
-	(*IssueCertificateReply)(nil),   // 24: slipway.v1.IssueCertificateReply
-	nil,                             // 25: slipway.v1.Statuses.ProcessEntry
-	(*Open)(nil),                    // 26: slipway.v1.Open
-	(*Frame)(nil),                   // 27: slipway.v1.Frame
+	(*RenewLeaseRequest)(nil),       // 1: slipway.v1.RenewLeaseRequest
+	(*RenewLeaseReply)(nil),         // 2: slipway.v1.RenewLeaseReply
+	(*ShutDownRequest)(nil),         // 3: slipway.v1.ShutDownRequest
+	(*ShutDownReply)(nil),           // 4: slipway.v1.ShutDownReply
+	(*RegisterRequest)(nil),         // 5: slipway.v1.RegisterRequest
+	(*RegisterReply)(nil),           // 6: slipway.v1.RegisterReply
+	(*AgentMessage)(nil),            // 7: slipway.v1.AgentMessage
+	(*Statuses)(nil),                // 8: slipway.v1.Statuses
+	(*ServerMessage)(nil),           // 9: slipway.v1.ServerMessage
+	(*Upcoming)(nil),                // 10: slipway.v1.Upcoming
+	(*AssignmentSet)(nil),           // 11: slipway.v1.AssignmentSet
+	(*Routes)(nil),                  // 12: slipway.v1.Routes
+	(*Names)(nil),                   // 13: slipway.v1.Names
+	(*Name)(nil),                    // 14: slipway.v1.Name
+	(*Peers)(nil),                   // 15: slipway.v1.Peers
+	(*PeerList)(nil),                // 16: slipway.v1.PeerList
+	(*Peer)(nil),                    // 17: slipway.v1.Peer
+	(*Isolation)(nil),               // 18: slipway.v1.Isolation
+	(*Servers)(nil),                 // 19: slipway.v1.Servers
+	(*Drains)(nil),                  // 20: slipway.v1.Drains
+	(*ServerAddress)(nil),           // 21: slipway.v1.ServerAddress
+	(*FetchSourceRequest)(nil),      // 22: slipway.v1.FetchSourceRequest
+	(*Chunk)(nil),                   // 23: slipway.v1.Chunk
+	(*IssueCertificateRequest)(nil), // 24: slipway.v1.IssueCertificateRequest
+	(*GetCertificateRequest)(nil),   // 25: slipway.v1.GetCertificateRequest
+	(*IssueCertificateReply)(nil),   // 26: slipway.v1.IssueCertificateReply
+	nil,                             // 27: slipway.v1.Statuses.ProcessEntry
+	(*Open)(nil),                    // 28: slipway.v1.Open
+	(*Frame)(nil),                   // 29: slipway.v1.Frame
 }
 var file_agent_proto_depIdxs = []int32{
 	0,  // 0: slipway.v1.ShutDownRequest.step:type_name -> slipway.v1.ShutDownRequest.Step
-	6,  // 1: slipway.v1.AgentMessage.statuses:type_name -> slipway.v1.Statuses
-	8,  // 2: slipway.v1.AgentMessage.upcoming:type_name -> slipway.v1.Upcoming
-	25, // 3: slipway.v1.Statuses.process:type_name -> slipway.v1.Statuses.ProcessEntry
-	9,  // 4: slipway.v1.ServerMessage.assignments:type_name -> slipway.v1.AssignmentSet
-	10, // 5: slipway.v1.ServerMessage.routes:type_name -> slipway.v1.Routes
-	26, // 6: slipway.v1.ServerMessage.open:type_name -> slipway.v1.Open
-	11, // 7: slipway.v1.ServerMessage.names:type_name -> slipway.v1.Names
-	13, // 8: slipway.v1.ServerMessage.peers:type_name -> slipway.v1.Peers
-	17, // 9: slipway.v1.ServerMessage.servers:type_name -> slipway.v1.Servers
-	18, // 10: slipway.v1.ServerMessage.drains:type_name -> slipway.v1.Drains
-	16, // 11: slipway.v1.ServerMessage.isolation:type_name -> slipway.v1.Isolation
-	8,  // 12: slipway.v1.ServerMessage.upcoming:type_name -> slipway.v1.Upcoming
-	12, // 13: slipway.v1.Names.name:type_name -> slipway.v1.Name
-	15, // 14: slipway.v1.PeerList.peer:type_name -> slipway.v1.Peer
-	11, // 15: slipway.v1.Isolation.addresses:type_name -> slipway.v1.Names
-	19, // 16: slipway.v1.Servers.server:type_name -> slipway.v1.ServerAddress
-	3,  // 17: slipway.v1.Agents.Register:input_type -> slipway.v1.RegisterRequest
-	5,  // 18: slipway.v1.Agents.Attach:input_type -> slipway.v1.AgentMessage
-	27, // 19: slipway.v1.Agents.Tunnel:input_type -> slipway.v1.Frame
-	20, // 20: slipway.v1.Agents.FetchSource:input_type -> slipway.v1.FetchSourceRequest
-	22, // 21: slipway.v1.Agents.IssueCertificate:input_type -> slipway.v1.IssueCertificateRequest
-	23, // 22: slipway.v1.Agents.GetCertificate:input_type -> slipway.v1.GetCertificateRequest
-	1,  // 23: slipway.v1.Agents.ShutDown:input_type -> slipway.v1.ShutDownRequest
-	4,  // 24: slipway.v1.Agents.Register:output_type -> slipway.v1.RegisterReply
-	7,  // 25: slipway.v1.Agents.Attach:output_type -> slipway.v1.ServerMessage
-	27, // 26: slipway.v1.Agents.Tunnel:output_type -> slipway.v1.Frame
-	21, // 27: slipway.v1.Agents.FetchSource:output_type -> slipway.v1.Chunk
-	24, // 28: slipway.v1.Agents.IssueCertificate:output_type -> slipway.v1.IssueCertificateReply
-	24, // 29: slipway.v1.Agents.GetCertificate:output_type -> slipway.v1.IssueCertificateReply
-	2,  // 30: slipway.v1.Agents.ShutDown:output_type -> slipway.v1.ShutDownReply
-	24, // [24:31] is the sub-list for method output_type
-	17, // [17:24] is the sub-list for method input_type
+	8,  // 1: slipway.v1.AgentMessage.statuses:type_name -> slipway.v1.Statuses
+	10, // 2: slipway.v1.AgentMessage.upcoming:type_name -> slipway.v1.Upcoming
+	27, // 3: slipway.v1.Statuses.process:type_name -> slipway.v1.Statuses.ProcessEntry
+	11, // 4: slipway.v1.ServerMessage.assignments:type_name -> slipway.v1.AssignmentSet
+	12, // 5: slipway.v1.ServerMessage.routes:type_name -> slipway.v1.Routes
+	28, // 6: slipway.v1.ServerMessage.open:type_name -> slipway.v1.Open
+	13, // 7: slipway.v1.ServerMessage.names:type_name -> slipway.v1.Names
+	15, // 8: slipway.v1.ServerMessage.peers:type_name -> slipway.v1.Peers
+	19, // 9: slipway.v1.ServerMessage.servers:type_name -> slipway.v1.Servers
+	20, // 10: slipway.v1.ServerMessage.drains:type_name -> slipway.v1.Drains
+	18, // 11: slipway.v1.ServerMessage.isolation:type_name -> slipway.v1.Isolation
+	10, // 12: slipway.v1.ServerMessage.upcoming:type_name -> slipway.v1.Upcoming
+	14, // 13: slipway.v1.Names.name:type_name -> slipway.v1.Name
+	17, // 14: slipway.v1.PeerList.peer:type_name -> slipway.v1.Peer
+	13, // 15: slipway.v1.Isolation.addresses:type_name -> slipway.v1.Names
+	21, // 16: slipway.v1.Servers.server:type_name -> slipway.v1.ServerAddress
+	5,  // 17: slipway.v1.Agents.Register:input_type -> slipway.v1.RegisterRequest
+	7,  // 18: slipway.v1.Agents.Attach:input_type -> slipway.v1.AgentMessage
+	29, // 19: slipway.v1.Agents.Tunnel:input_type -> slipway.v1.Frame
+	22, // 20: slipway.v1.Agents.FetchSource:input_type -> slipway.v1.FetchSourceRequest
+	24, // 21: slipway.v1.Agents.IssueCertificate:input_type -> slipway.v1.IssueCertificateRequest
+	25, // 22: slipway.v1.Agents.GetCertificate:input_type -> slipway.v1.GetCertificateRequest
+	3,  // 23: slipway.v1.Agents.ShutDown:input_type -> slipway.v1.ShutDownRequest
+	1,  // 24: slipway.v1.Agents.RenewLease:input_type -> slipway.v1.RenewLeaseRequest
+	6,  // 25: slipway.v1.Agents.Register:output_type -> slipway.v1.RegisterReply
+	9,  // 26: slipway.v1.Agents.Attach:output_type -> slipway.v1.ServerMessage
+	29, // 27: slipway.v1.Agents.Tunnel:output_type -> slipway.v1.Frame
+	23, // 28: slipway.v1.Agents.FetchSource:output_type -> slipway.v1.Chunk
+	26, // 29: slipway.v1.Agents.IssueCertificate:output_type -> slipway.v1.IssueCertificateReply
+	26, // 30: slipway.v1.Agents.GetCertificate:output_type -> slipway.v1.IssueCertificateReply
+	4,  // 31: slipway.v1.Agents.ShutDown:output_type -> slipway.v1.ShutDownReply
+	2,  // 32: slipway.v1.Agents.RenewLease:output_type -> slipway.v1.RenewLeaseReply
+	25, // [25:33] is the sub-list for method output_type
+	17, // [17:25] is the sub-list for method input_type
 	17, // [17:17] is the sub-list for extension type_name
 	17, // [17:17] is the sub-list for extension extendee
 	0,  // [0:17] is the sub-list for field type_name
@@ -1862,13 +1998,13 @@ func file_agent_proto_init() {
 		return
 	}
 	file_control_proto_init()
-	file_agent_proto_msgTypes[4].OneofWrappers = []any{
+	file_agent_proto_msgTypes[6].OneofWrappers = []any{
 		(*AgentMessage_Node)(nil),
 		(*AgentMessage_Heartbeat)(nil),
 		(*AgentMessage_Statuses)(nil),
 		(*AgentMessage_Upcoming)(nil),
 	}
-	file_agent_proto_msgTypes[6].OneofWrappers = []any{
+	file_agent_proto_msgTypes[8].OneofWrappers = []any{
 		(*ServerMessage_Assignments)(nil),
 		(*ServerMessage_Routes)(nil),
 		(*ServerMessage_Open)(nil),
@@ -1886,7 +2022,7 @@ func file_agent_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_agent_proto_rawDesc), len(file_agent_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   25,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -28,6 +28,7 @@ const (
 	Agents_IssueCertificate_FullMethodName = "/slipway.v1.Agents/IssueCertificate"
 	Agents_GetCertificate_FullMethodName   = "/slipway.v1.Agents/GetCertificate"
 	Agents_ShutDown_FullMethodName         = "/slipway.v1.Agents/ShutDown"
+	Agents_RenewLease_FullMethodName       = "/slipway.v1.Agents/RenewLease"
 )
 
 // AgentsClient is the client API for Agents service.
@@ -48,6 +49,8 @@ type AgentsClient interface {
 	GetCertificate(ctx context.Context, in *GetCertificateRequest, opts ...grpc.CallOption) (*IssueCertificateReply, error)
 	// ShutDown takes a node whose machine shuts down through a step. It is repeated until nothing is left to wait for.
 	ShutDown(ctx context.Context, in *ShutDownRequest, opts ...grpc.CallOption) (*ShutDownReply, error)
+	// RenewLease lets the exclusive processes of a node run on. The leader refuses it unless the node is ready.
+	RenewLease(ctx context.Context, in *RenewLeaseRequest, opts ...grpc.CallOption) (*RenewLeaseReply, error)
 }
 
 type agentsClient struct {
@@ -143,6 +146,16 @@ func (c *agentsClient) ShutDown(ctx context.Context, in *ShutDownRequest, opts .
 	return out, nil
 }
 
+func (c *agentsClient) RenewLease(ctx context.Context, in *RenewLeaseRequest, opts ...grpc.CallOption) (*RenewLeaseReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RenewLeaseReply)
+	err := c.cc.Invoke(ctx, Agents_RenewLease_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // AgentsServer is the server API for Agents service.
 // All implementations must embed UnimplementedAgentsServer
 // for forward compatibility.
@@ -161,6 +174,8 @@ type AgentsServer interface {
 	GetCertificate(context.Context, *GetCertificateRequest) (*IssueCertificateReply, error)
 	// ShutDown takes a node whose machine shuts down through a step. It is repeated until nothing is left to wait for.
 	ShutDown(context.Context, *ShutDownRequest) (*ShutDownReply, error)
+	// RenewLease lets the exclusive processes of a node run on. The leader refuses it unless the node is ready.
+	RenewLease(context.Context, *RenewLeaseRequest) (*RenewLeaseReply, error)
 	mustEmbedUnimplementedAgentsServer()
 }
 
@@ -191,6 +206,9 @@ func (UnimplementedAgentsServer) GetCertificate(context.Context, *GetCertificate
 }
 func (UnimplementedAgentsServer) ShutDown(context.Context, *ShutDownRequest) (*ShutDownReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method ShutDown not implemented")
+}
+func (UnimplementedAgentsServer) RenewLease(context.Context, *RenewLeaseRequest) (*RenewLeaseReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method RenewLease not implemented")
 }
 func (UnimplementedAgentsServer) mustEmbedUnimplementedAgentsServer() {}
 func (UnimplementedAgentsServer) testEmbeddedByValue()                {}
@@ -310,6 +328,24 @@ func _Agents_ShutDown_Handler(srv interface{}, ctx context.Context, dec func(int
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Agents_RenewLease_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RenewLeaseRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AgentsServer).RenewLease(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Agents_RenewLease_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AgentsServer).RenewLease(ctx, req.(*RenewLeaseRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Agents_ServiceDesc is the grpc.ServiceDesc for Agents service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -332,6 +368,10 @@ var Agents_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ShutDown",
 			Handler:    _Agents_ShutDown_Handler,
+		},
+		{
+			MethodName: "RenewLease",
+			Handler:    _Agents_RenewLease_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -232,6 +232,16 @@ func (c *change) applyToRack(cmd Command) *api.Error {
 		return c.shutDownNode(cmd)
 	case KeepRelease:
 		return c.keepRelease(cmd)
+	case SetConditions:
+		return c.setConditions(cmd)
+	case MarkSilent:
+		return c.markSilent(cmd)
+	case LoseProcesses:
+		return c.loseProcesses(cmd)
+	case DisplaceCopies:
+		return c.displaceCopies(cmd)
+	case ReinstateCopies:
+		return c.reinstateCopies(cmd)
 	case ReportPaths:
 		return c.reportPaths(cmd)
 	case RefuseTwin:

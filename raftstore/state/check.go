@@ -57,7 +57,7 @@ func (c *checker) process(p *api.Process) {
 		c.say("%s of node %s is held twice, by %s as well", collision, p.Node, p.ID)
 	}
 	c.used[p.Node] = c.used[p.Node].With(p)
-	if p.Kind != api.KindService || p.Desired != api.DesiredRun {
+	if !p.HoldsSlot() {
 		return
 	}
 	k := slotKey{p.Key(), p.Release, p.Slot}
@@ -83,6 +83,7 @@ func (c *checker) listed(p *api.Process) {
 	}{
 		{"its service", of, true},
 		{"those that wait", c.v.pending, waits(p)},
+		{"displaced copies", c.v.displaced, isDisplaced(p)},
 	} {
 		var q *api.Process
 		if in.roster != nil {
@@ -119,7 +120,7 @@ func (c *checker) indexes() {
 			c.say("%q: %d copies are alive, the tally has %d", key, c.tallied[key], t.count)
 		}
 	}
-	c.members -= c.v.pending.Len()
+	c.members -= c.v.pending.Len() + c.v.displaced.Len()
 	for r := range table.Values(c.v.processesOf, "") {
 		c.members -= r.Len()
 	}

@@ -115,6 +115,7 @@ func Later() map[uint32][]Command {
 			NoteSickness{}, SetStrict{}, PutSettings{}, ApplySettings{}, PauseGit{}, ReportPaths{},
 			ShutDownNode{}, KeepRelease{},
 		},
+		FormatV05: {SetConditions{}, MarkSilent{}, LoseProcesses{}, DisplaceCopies{}, ReinstateCopies{}},
 	}
 	maps.Copy(later, upcoming())
 	return later

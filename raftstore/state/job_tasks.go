@@ -133,7 +133,7 @@ func (c *change) endTask(p *api.Process) {
 		j.Counts.Interrupted++
 		next.Interrupted++
 		// A lost node may have started it, and so may one that had created its container when it was told to stop.
-		unstarted := o.State == api.StateFailed && o.Addr == "" && o.Started.IsZero()
+		unstarted := (o.State == api.StateFailed || o.NodeFault) && o.Addr == "" && o.Started.IsZero()
 		if j.Spec.AtMostOnce && !unstarted || next.Interrupted > InterruptionsMax {
 			c.failTask(j, p, true)
 		} else {

@@ -10,8 +10,11 @@ import (
 )
 
 // RegisterNode stores what an agent reports about its machine, and keeps the fields that operators own. If BootID
-// is new, all processes of the node are lost.
-type RegisterNode struct{ Node api.Node }
+// is new, all processes of the node are lost, except for the copies in Revived, which it has restarted by itself.
+type RegisterNode struct {
+	Node    api.Node
+	Revived []api.ProcessID `json:",omitempty" since:"14"`
+}
 
 // SetNodeStatus records that a node stopped responding or came back. With NodeDown, its live processes are lost.
 type SetNodeStatus struct {
@@ -107,7 +110,10 @@ func (c *change) registerNode(cmd RegisterNode) *api.Error {
 		c.changeTable()
 	}
 	if rebooted(old, &n) {
-		c.lose(n.ID, "node "+n.Name+" was restarted")
+		c.lose(n.ID, "node "+n.Name+" was restarted", cmd.Revived...)
+	}
+	if known && old.Outage != nil {
+		c.endOutage(&n)
 	}
 	for _, e := range nodeArrival(old, &n) {
 		c.event(e[0], "", string(n.ID), e[1])
@@ -171,15 +177,19 @@ func (c *change) setNodeStatus(cmd SetNodeStatus) *api.Error {
 	if err != nil {
 		return err
 	}
-	if n.Status == cmd.Status {
+	silent := n.Outage != nil
+	if n.Status == cmd.Status && !silent {
 		return nil
 	}
 	n.Status, n.Since = cmd.Status, c.at
+	n.Outage = nil
 	c.saveNode(n)
 	c.event("node."+string(n.Status), "", string(n.ID), cmd.Reason)
 	if n.Status == api.NodeDown {
 		c.lose(n.ID, "node "+n.Name+" is down: "+cmd.Reason)
 		c.advanceEncryption()
+	} else if silent {
+		c.endOutage(&n)
 	}
 	return nil
 }
@@ -188,7 +198,9 @@ func (c *change) setNodeStatus(cmd SetNodeStatus) *api.Error {
 func registeredNode(n api.Node, old *api.Node, subnet string, at time.Time) api.Node {
 	n.Status, n.Since, n.Subnet, n.Rebooting = api.NodeReady, at, subnet, old != nil && old.Rebooting
 	n.Stopping = false // an agent that still shuts down says so again
+	n.Conditions, n.Outage, n.Outages = nil, nil, nil
 	if old != nil {
+		n.Conditions, n.Outages = old.Conditions, old.Outages
 		n.Pool, n.Labels = old.Pool, old.Labels
 		n.Cordoned, n.Draining = old.Cordoned, old.Draining
 		n.RoutesAcked, n.RoutesDraining = old.RoutesAcked, old.RoutesDraining

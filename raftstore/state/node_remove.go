@@ -9,7 +9,7 @@ import (
 	"slipway/raftstore/state/table"
 )
 
-// RemoveNode removes a node that is down or that runs nothing. Its agent can no longer connect.
+// RemoveNode removes a node that is down or unreachable, or that runs nothing. Its agent can no longer connect.
 type RemoveNode struct{ Node api.NodeID }
 
 // Type is the name of the command in the log.
@@ -53,14 +53,14 @@ func oldestRemoval(removed iter.Seq2[string, *Removal]) (oldest string) {
 	return oldest
 }
 
-// removeNode removes a node. It must be down, because then its processes are lost already, or empty.
+// removeNode removes a node. It must be silent or empty.
 func (c *change) removeNode(cmd RemoveNode) *api.Error {
 	n, err := c.node(cmd.Node)
 	if err != nil {
 		return err
 	}
 	live := len(slices.Collect(c.ProcessesOn(n.ID)))
-	if live > 0 && n.Status != api.NodeDown {
+	if live > 0 && n.Status == api.NodeReady {
 		return api.Errorf(api.CodeConflict, "node %s has live processes, %d of them; drain it first: slipway nodes drain %s",
 			n.Name, live, n.ID)
 	}

@@ -147,7 +147,9 @@ func (v *View) HeldDeployment(d *api.Deployment) *api.Blocker {
 // there. home is the key of their records. Tasks wait until the data have moved. Nothing returns to a node that has
 // stopped its processes for a shutdown.
 func (v *View) Returns(home api.ServiceKey, node api.NodeID, kind api.Kind) bool {
-	if n, ok := v.Node(node); !ok || n.Eligible() || n.Stopping || kind == api.KindTask || kind == api.KindStandby {
+	n, ok := v.Node(node)
+	if !ok || n.Eligible() || n.Stopping || n.Conditions.With(api.NodeEffectUnusable) != nil ||
+		kind == api.KindTask || kind == api.KindStandby {
 		return false
 	}
 	return slices.ContainsFunc(v.RecordedVolumes(home), func(r *api.VolumeRecord) bool {

@@ -105,7 +105,7 @@ func (c *change) placeGroup(g *api.Group) {
 		case cp.Slot < 1 || cp.Slot > slotMax:
 			reason = fmt.Sprintf("slot %d is not between 1 and %d", cp.Slot, slotMax)
 		case shared.live.has(cp.Slot):
-			reason = fmt.Sprintf("slot %d is held by %s", cp.Slot, c.holder(g, cp.Slot))
+			reason = fmt.Sprintf("slot %d is held by %s", cp.Slot, c.slotOwner(g, cp.Slot))
 		case shared.live.len() >= want:
 			reason = "no more copies are wanted"
 		default:
@@ -118,10 +118,10 @@ func (c *change) placeGroup(g *api.Group) {
 	c.saveCopies(&shared.live)
 }
 
-// holder returns the process that holds a slot.
-func (c *change) holder(g *api.Group, slot int) api.ProcessID {
-	for q := range c.LiveOf(g.Key) {
-		if q.Kind == api.KindService && q.Desired == api.DesiredRun && q.Release == g.Release && q.Slot == slot {
+// slotOwner returns the process that holds a slot.
+func (v *View) slotOwner(g *api.Group, slot int) api.ProcessID {
+	for q := range v.LiveOf(g.Key) {
+		if q.HoldsSlot() && q.Release == g.Release && q.Slot == slot {
 			return q.ID
 		}
 	}

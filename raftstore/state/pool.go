@@ -279,7 +279,7 @@ func (n NoteProblem) Apply(f *Fleet, _ fleetRack, _ time.Time) (event, object, m
 func removable(from pools.Phase, n *api.Node) *api.Error {
 	switch {
 	case from == pools.Drained && n.Draining, from == pools.Joined, from != "" && !from.Coming() &&
-		n.Status == api.NodeDown:
+		n.Status != api.NodeReady:
 		return nil
 	}
 	return api.Errorf(api.CodeConflict, "node %s is in use: its machine is %q", n.Name, from)

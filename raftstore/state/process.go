@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"slipway/api"
@@ -123,6 +124,9 @@ func (c *change) updateProcesses(cmd UpdateProcesses) *api.Error {
 	c.expectEvents(len(cmd.Statuses))
 	for i := range cmd.Statuses {
 		id, status := cmd.Statuses[i].Process, cmd.Statuses[i].Status()
+		if status.NodeFault && status.State.Ended() {
+			status.State = api.StateLost
+		}
 		p, ok := c.Process(id)
 		switch {
 		case !ok:
@@ -175,8 +179,9 @@ func (c *change) observe(p *api.Process, status api.ProcessStatus) {
 	}
 }
 
-// lose marks the live processes of a node as lost, because the node cannot report them any more.
-func (c *change) lose(node api.NodeID, reason string) {
+// lose marks the live processes of a node as lost, because the node cannot report them any more. Copies in spared
+// stay.
+func (c *change) lose(node api.NodeID, reason string, spared ...api.ProcessID) {
 	var lost []*api.Process
 	for p := range c.ProcessesOn(node) {
 		if p.Kind != api.KindPurge { // it waits for the node
@@ -184,17 +189,24 @@ func (c *change) lose(node api.NodeID, reason string) {
 		}
 	}
 	for _, p := range lost {
-		p, _ = c.Process(p.ID) // the end of a task may have stopped the others of its job
-		status := p.Observed
-		status.State, status.Finished, status.Message = api.StateLost, c.at, reason
-		c.observe(p, status)
+		if p.Kind != api.KindService || !slices.Contains(spared, p.ID) {
+			c.loseProcess(p.ID, reason)
+		}
 	}
+}
+
+// loseProcess marks a live process as lost.
+func (c *change) loseProcess(id api.ProcessID, reason string) {
+	p, _ := c.Process(id) // the end of a task may have stopped the others of its job
+	status := p.Observed
+	status.State, status.Finished, status.Message = api.StateLost, c.at, reason
+	c.observe(p, status)
 }
 
 func (c *change) setReady(cmd SetReady) *api.Error {
 	c.expectEvents(len(cmd.Ready))
 	for _, id := range cmd.Ready {
-		if p, ok := c.Process(id); ok && p.Live() && p.Desired == api.DesiredRun && !p.Ready {
+		if p, ok := c.Process(id); ok && p.Live() && p.Desired == api.DesiredRun && !p.Ready && !p.Stranded() {
 			c.ready(p, true, c.at)
 		}
 	}

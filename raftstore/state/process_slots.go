@@ -64,7 +64,7 @@ func (t *tally) add(slot, sign int) {
 
 // count adds a process to the tally of its release (sign 1), or removes it (sign -1).
 func (c *change) count(p *api.Process, sign int) {
-	if p.Kind != api.KindService || !p.Live() || p.Desired != api.DesiredRun || p.Slot < 1 || p.Slot > slotMax {
+	if !p.HoldsSlot() || p.Slot < 1 || p.Slot > slotMax {
 		return
 	}
 	key := tallyKey(p.Key(), p.Release)

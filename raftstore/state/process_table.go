@@ -148,6 +148,7 @@ func (c *change) saveProcess(p api.Process) {
 		return
 	}
 	c.list(&p, false)
+	c.listDisplaced(&p, false)
 	c.reserve(&p, 1)
 	c.count(&p, 1)
 }
@@ -156,6 +157,7 @@ func (c *change) saveProcess(p api.Process) {
 func (c *change) replaceProcess(old, p *api.Process) {
 	c.changes.moved(old, p)
 	c.list(p, waits(old))
+	c.listDisplaced(p, isDisplaced(old))
 	if allocationOf(old) != allocationOf(p) { // false for most reports of nodes
 		c.reserve(old, -1)
 		c.count(old, -1)
@@ -178,17 +180,18 @@ func (c *change) eraseProcess(p *api.Process) {
 
 // allocation is what a process holds of its node, and what tallies count of it.
 type allocation struct {
-	live    bool
-	node    api.NodeID
-	ask     api.Amount
-	grant   *api.Grant
-	desired api.Desired
-	slot    int
-	release api.ReleaseID
+	live      bool
+	node      api.NodeID
+	ask       api.Amount
+	grant     *api.Grant
+	desired   api.Desired
+	slot      int
+	release   api.ReleaseID
+	displaced api.Displacement
 }
 
 func allocationOf(p *api.Process) allocation {
-	return allocation{p.Live(), p.Node, p.Ask, p.Grant, p.Desired, p.Slot, p.Release}
+	return allocation{p.Live(), p.Node, p.Ask, p.Grant, p.Desired, p.Slot, p.Release, p.Displaced}
 }
 
 // waits reports whether a process needs a node.

@@ -65,7 +65,7 @@ func (v *View) StandbyProcess(s *api.Standby) (p *api.Process, up bool) {
 
 // Up reports whether a process is healthy, and is to keep running.
 func Up(p *api.Process) bool {
-	return p.Live() && p.Desired == api.DesiredRun && p.Observed.Health == api.HealthHealthy
+	return p.Live() && p.Desired == api.DesiredRun && p.Observed.Health == api.HealthHealthy && !p.Stranded()
 }
 
 // Usable returns the standbys that have data and accept connections.

@@ -96,6 +96,7 @@ type View struct {
 	automatic     table.Table[string]          // apps with an automatic pipeline
 	processesOf   table.Table[*processSet]     // by app/service
 	pending       *processSet                  // live ones without a node
+	displaced     *processSet                  // see Displaced
 	tallies       table.Table[*tally]          // app/service NUL release
 	waiting       table.Table[string]          // services with a reason in Waiting
 	agents        table.Table[string]          // services with a copy on each node
@@ -122,7 +123,7 @@ type Assigned = processes.Assigned
 
 // newView returns the view of an empty state.
 func newView() *View {
-	return &View{format: FormatFirst, processes: &processSet{}, pending: &processSet{}}
+	return &View{format: FormatFirst, processes: &processSet{}, pending: &processSet{}, displaced: &processSet{}}
 }
 
 // Index is the index of the last entry that the view contains.

@@ -100,7 +100,7 @@ func (v *View) Refusal(r *api.VolumeRecord, n *api.Node, size api.Bytes) string 
 	unsuited := func(spec *api.ServiceSpec) bool { return !spec.Suits(n) || !n.Runs(spec.Platforms) }
 	switch room := v.roomFor(r, n); {
 	case n.Status != api.NodeReady:
-		return "is down"
+		return "is " + string(n.Status)
 	case !n.Eligible() && !v.Returns(r.Key(), n.ID, api.KindRun):
 		return "takes no new processes"
 	case n.ID != r.Current.Node && n.DiskAtLeast(api.DiskNearlyFull):

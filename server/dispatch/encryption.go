@@ -24,6 +24,7 @@ func (s *Server) recordWireGuard(ctx context.Context, node api.NodeID, w *api.Wi
 // peerOf returns what other nodes must know of a node. Without encryption, that is only where it is.
 func peerOf(n *api.Node, phase api.EncryptionPhase) *pb.Peer {
 	p := &pb.Peer{Node: string(n.ID), Addr: n.Addr, Subnet: n.Subnet, Encryption: string(phase)}
+	p.Silent = n.Outage != nil
 	if phase == api.EncryptionOff {
 		return p
 	}

@@ -103,6 +103,9 @@ func record(p *pb.Peer) [][]byte {
 	if p.Encryption != "" {
 		fields = append(fields, []byte(p.Encryption), p.Wireguard, strconv.AppendBool(nil, p.Down))
 	}
+	if p.Silent {
+		fields = append(fields, []byte("silent"))
+	}
 	return fields
 }
 

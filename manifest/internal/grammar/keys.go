@@ -100,6 +100,7 @@ func timer() Rule {
 		"policies":      listOf(name()).v2().only("AWS"),
 		"annotations":   annotations().v3().only("Kubernetes"),
 		"concurrency":   matching("one of Allow, Forbid, Replace", values.Concurrency).v3(),
+		"lease":         flag().slipwayOnly(),
 		"parallelCount": whole(0, 1000).v3(),
 		"job":           name().slipwayOnly(),
 		"parameters":    mapOf(text().encrypted()).slipwayOnly(),

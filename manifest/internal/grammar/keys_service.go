@@ -212,6 +212,7 @@ func lifeKeys() Keys {
 			"crashRestartLimit": whole(1, 1000).v3(),
 		}),
 		"singleton": flag(),
+		"lease":     flag().slipwayOnly(),
 		"dependsOn": listOf(name()).or(mapOf(oneOf("started", "healthy", "completed"))).slipwayOnly(),
 		"once":      flag().slipwayOnly(),
 		"docker":    tableOf(Keys{"restart": oneOf("always", "on-failure", "no")}).slipwayOnly(),

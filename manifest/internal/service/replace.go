@@ -14,6 +14,12 @@ func (l *Loader) replacement(spec *api.ServiceSpec, n *tree.Node) {
 		l.Problem(overlap, "service %s asks for an overlap, but a singleton or stateful copy never runs beside the old one",
 			spec.Name).Hint("remove one of the two")
 	}
+	lease := n.Get("lease")
+	if lease != nil && !spec.Singleton {
+		l.Problem(lease, "service %s sets lease, but only a singleton has one", spec.Name).
+			Hint("add singleton: true, or remove lease")
+	}
+	spec.NoLease = !lease.Flag(true)
 	if l.NoWatch {
 		l.MarkNotActing(overlap, watch)
 		return

@@ -1,0 +1,21 @@
+// Package lease has the times on which servers and nodes agree so that a singleton, or a timer with concurrency
+// "forbid", never runs twice.
+//
+// A node asks the leader to renew its lease, and counts from the moment at which it sent the request. The leader renews
+// only while the node is ready. So once the node is recorded as unreachable, its leased processes end within Duration
+// plus Grace. Only elapsed time matters, so the clocks of the machines need not agree.
+package lease
+
+import "time"
+
+const (
+	// RenewEvery is the interval between renewals.
+	RenewEvery = 5 * time.Second
+	// Duration is how long a renewal is valid. It outlasts a network cut of 30 seconds followed by an election.
+	Duration = time.Minute
+	// Grace is the longest time between the stop signal and SIGKILL after a lease has expired.
+	Grace = 10 * time.Second
+	// Wait is how long a node must have been unreachable before a successor may start. The margin covers a deposed
+	// leader that renews a little longer, and a busy node that is slow to kill.
+	Wait = Duration + Grace + 10*time.Second
+)

@@ -1,0 +1,70 @@
+package state
+
+import (
+	"slices"
+
+	"slipway/api"
+)
+
+// SetConditions replaces the conditions that the agent of a node has reported or, with Inferred, those that the leader
+// has found.
+type SetConditions struct {
+	Node       api.NodeID
+	Inferred   bool
+	Conditions api.NodeConditions
+}
+
+// Type is the name of the command in the log.
+func (SetConditions) Type() string { return "set_conditions" }
+
+// conditionsMax limits the conditions in one command.
+const conditionsMax = 16
+
+func sameFault(a, b api.NodeCondition) bool { return a.Part == b.Part && a.Reason == b.Reason }
+
+// replaces reports whether a stored condition is from the same source as the command.
+func (cmd SetConditions) replaces(c api.NodeCondition) bool { return c.Inferred == cmd.Inferred }
+
+// IsNews reports whether the command is worth an entry in the log. A new message alone is not.
+func (cmd SetConditions) IsNews(v *View) bool {
+	n, known := v.Node(cmd.Node)
+	if !known || v.Format() < FormatV05 {
+		return false
+	}
+	stored := slices.DeleteFunc(slices.Clone(n.Conditions), func(c api.NodeCondition) bool { return !cmd.replaces(c) })
+	return !slices.EqualFunc(stored, cmd.Conditions, func(a, b api.NodeCondition) bool {
+		return sameFault(a, b) && a.Effect == b.Effect
+	})
+}
+
+func (c *change) setConditions(cmd SetConditions) *api.Error {
+	n, err := c.node(cmd.Node)
+	if err != nil {
+		return err
+	}
+	if len(cmd.Conditions) > conditionsMax {
+		return api.Errorf(api.CodeInvalid, "node %s reports %d conditions; the limit is %d", n.Name, len(cmd.Conditions),
+			conditionsMax)
+	}
+	old := n.Conditions
+	n.Conditions = slices.DeleteFunc(slices.Clone(old), cmd.replaces)
+	for _, now := range cmd.Conditions {
+		now.Inferred = cmd.Inferred
+		now.Message = cutMessage(now.Message)
+		now.Since = c.at
+		if i := slices.IndexFunc(old, func(o api.NodeCondition) bool { return sameFault(o, now) }); i >= 0 {
+			now.Since = old[i].Since
+		} else {
+			c.event("node.sick", "", string(n.ID), n.Name+": "+string(now.Part)+": "+now.Message)
+		}
+		n.Conditions = append(n.Conditions, now)
+	}
+	if len(n.Conditions) == 0 {
+		n.Conditions = nil
+		if len(old) > 0 {
+			c.event("node.recovered", "", string(n.ID), n.Name)
+		}
+	}
+	c.saveNode(n)
+	return nil
+}
