@@ -39,6 +39,8 @@ type diff struct {
 	guarded bool
 	// restarting is set while copies from before a requested restart run.
 	restarting bool
+	// covered is set while a displaced copy serves. Its successor is not urgent enough to evict anything.
+	covered bool
 }
 
 // compare reads the processes of a service. Processes in victims are evicted by this plan and count as draining.
@@ -60,6 +62,15 @@ func compare(s State, svc *api.Service, victims map[api.ProcessID]bool) *diff {
 		}
 	}
 	d.alive = len(d.live)
+	for _, p := range d.live {
+		if p.Displaced == api.NotDisplaced {
+			continue
+		}
+		d.covered = d.covered || p.Ready
+		if spec, ok := s.Spec(p.Release, p.Service); ok && p.Stranded() && keepsData(spec) {
+			d.alive-- // its successor waits for the node with the volume
+		}
+	}
 	for _, w := range svc.Want {
 		spec, ok := s.Spec(w.Release, svc.Key.Service)
 		d.singleton = d.singleton || ok && spec.Singleton
@@ -135,7 +146,7 @@ func copies(s State, k api.ServiceKey) []*api.Process {
 func (d *diff) request(s State, spec *api.ServiceSpec, release api.ReleaseID) *request {
 	q := &request{key: d.svc.Key, spec: spec, ask: d.svc.Override.Apply(spec.Scale).Ask, priority: priorityOf(s, d.svc)}
 	for _, p := range d.live {
-		if p.Release == release && p.Desired == api.DesiredRun {
+		if holdsSlot(p, release) && !d.leaves(spec, p) {
 			q.own = append(q.own, p.Node)
 		} else {
 			q.others = append(q.others, p.Node)
@@ -197,7 +208,7 @@ func (h slotHistory) add(p *api.Process) slotHistory {
 	h.attempts = max(h.attempts, p.Attempt) + 1
 	h.last = p
 	switch {
-	case p.Live():
+	case p.Live() && p.Displaced == api.NotDisplaced:
 	case !failedByItself(p):
 		h.failures = 0 // stopped on purpose, or its node was lost
 	case lasted(p) > backoffReset:
@@ -217,11 +228,16 @@ func lasted(p *api.Process) time.Duration {
 	return p.Observed.Finished.Sub(p.Observed.Started)
 }
 
+// holdsSlot reports whether a live copy counts towards the wanted copies of a release.
+func holdsSlot(p *api.Process, release api.ReleaseID) bool {
+	return p.Release == release && p.Desired == api.DesiredRun && p.Displaced == api.NotDisplaced
+}
+
 // running returns the copies of a release that should keep running.
 func (d *diff) running(release api.ReleaseID) []*api.Process {
 	var out []*api.Process
 	for _, p := range d.live {
-		if p.Release == release && p.Desired == api.DesiredRun {
+		if holdsSlot(p, release) {
 			out = append(out, p)
 		}
 	}
@@ -254,17 +270,15 @@ func (d *diff) unwanted() []*api.Process {
 }
 
 // surplus returns the copies to stop if there are more than count: first those that a restart will replace, then those
-// that are not ready, then those with the highest slots.
-func (d *diff) surplus(running []*api.Process, count int) []*api.Process {
+// that are not ready, then those in the fullest zone and on the fullest node.
+func (d *diff) surplus(s State, spec *api.ServiceSpec, running []*api.Process, count int) (stop []*api.Process) {
 	if len(running) <= count {
 		return nil
 	}
-	sorted := slices.Clone(running)
-	oldestFirst(sorted)
-	slices.SortStableFunc(sorted, func(a, b *api.Process) int {
-		return cmp.Or(cmp.Compare(d.worth(a), d.worth(b)), cmp.Compare(b.Slot, a.Slot))
-	})
-	return sorted[:len(running)-count]
+	for _, c := range d.byCrowding(s, spec, running)[:len(running)-count] {
+		stop = append(stop, c.copy)
+	}
+	return stop
 }
 
 // worth ranks copies by how much their loss would matter.
@@ -314,6 +328,10 @@ func causeOf(h slotHistory) string {
 	switch {
 	case h.last.Reason != "":
 		return fmt.Sprintf("replaces %s (%s)", h.last.ID, h.last.Reason)
+	case h.last.Live() && h.last.Stranded():
+		return fmt.Sprintf("replaces %s (its node is down)", h.last.ID)
+	case h.last.Live() && h.last.Displaced == api.DisplacedMoving:
+		return fmt.Sprintf("replaces %s (it moves to another node)", h.last.ID)
 	case o.Message != "":
 		return fmt.Sprintf("replaces %s (%s)", h.last.ID, o.Message)
 	}

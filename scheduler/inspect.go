@@ -60,7 +60,7 @@ func (c *Cluster) Explain(s State, key api.ServiceKey) (api.Explanation, error) 
 		Nodes: len(c.inOrder()), Waiting: a.svc.Waiting, Filters: []api.Filter{}, Top: []api.Score{},
 	}
 	for _, p := range a.d.live {
-		if p.Desired == api.DesiredRun {
+		if holdsSlot(p, p.Release) {
 			e.Alive++
 		}
 	}

@@ -22,7 +22,7 @@ func (r *run) numbered(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reas
 	}
 	held, home := map[int]bool{}, map[int]api.NodeID{}
 	for _, p := range d.live {
-		held[p.Slot] = true
+		held[p.Slot] = held[p.Slot] || !p.Stranded() // the successor of a stranded copy waits for its node
 	}
 	for slot, node := range volumeNodes(r.state, d.svc.Key, spec) {
 		home[slot] = cmp.Or(home[slot], node)

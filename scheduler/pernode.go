@@ -77,7 +77,7 @@ func (r *run) stopExtra(d *diff, spec *api.ServiceSpec, running []*api.Process, 
 			kept = append(kept, p)
 		}
 	}
-	surplus := d.surplus(kept, w.Count)
+	surplus := d.surplus(r.state, spec, kept, w.Count)
 	for _, p := range surplus {
 		r.stop(p, tooMany(w.Count, w.Release, len(kept)))
 	}

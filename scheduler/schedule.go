@@ -172,7 +172,7 @@ func (r *run) service(svc *api.Service) {
 // counted starts or stops copies until a release has the wanted number.
 func (r *run) counted(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reasons) {
 	running := d.running(w.Release)
-	for _, p := range d.surplus(running, w.Count) {
+	for _, p := range d.surplus(r.state, spec, running, w.Count) {
 		r.stop(p, tooMany(w.Count, w.Release, len(running)))
 	}
 	missing := w.Count - len(running)
@@ -212,7 +212,7 @@ func (r *run) fillSlots(
 ) {
 	var nodes *search
 	missing := w.Count - len(running)
-	mayEvict := true
+	mayEvict := !d.covered
 	for slot := range freeSlots(running, w.Count) {
 		if why := r.awaited(d, spec); why != "" {
 			waiting.restart(missing, why)
@@ -245,7 +245,7 @@ func (r *run) fillSlots(
 			break
 		}
 		r.place(d.svc.Key, w.Release, nodes.q.ask, r.copy(slot, r.cluster.ids[i], h, grant), missing)
-		mayEvict = !yields // this copy is not ready yet
+		mayEvict = mayEvict && !yields // this copy is not ready yet
 		missing--
 		d.alive++
 		if keepsData(spec) { // the first copy creates the volumes that all share

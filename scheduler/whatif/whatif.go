@@ -255,7 +255,7 @@ func (w *question) missing(k api.ServiceKey) int {
 		n += want.Count
 	}
 	for p := range w.o.ProcessesOf(k) {
-		if p.Kind == api.KindService && p.Live() && p.Desired == api.DesiredRun {
+		if p.HoldsSlot() {
 			n--
 		}
 	}
