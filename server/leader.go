@@ -106,6 +106,7 @@ func (s *Server) loops() []leaderLoop {
 	store, agents, secrets, log := s.store, tunnels{s}, control.NewSecrets(s.keyring), s.cfg.Log
 	main := &loop{
 		store: store, heartbeats: s.dispatch.Heartbeats, unanswered: s.dispatch.Unanswered, doubts: s.dispatch.Doubts(),
+		reached: s.dispatch.Reached, resumed: s.dispatch.Resumed,
 		canaries: s.canaries, now: time.Now, seed: randomSeed, settle: s.cfg.settle, log: log, releases: s.cfg.Releases,
 		proposed: s.metrics.proposed, passed: s.metrics.passed, processed: s.recordProcessed, advanced: s.advanced,
 	}

@@ -35,7 +35,7 @@ type step func(*state.View, state.Changes, steps.Input) ([]state.Command, time.T
 func (d *Decider) allSteps() []step {
 	return []step{d.moveCanaries, drain.Step, drain.Volumes, builds.Step, rollout.Step, timers.Step,
 		backups.Step, backups.Volumes, operations.Step, updates.Step,
-		ingress.Step, edge.Float, d.schedule, d.runJobs,
+		ingress.Step, edge.Float, d.schedule, d.runJobs, d.displace, d.spread,
 		rotation.Step, reap.Expire, reap.Step, reap.Purge, reap.PurgeGenerations}
 }
 
@@ -75,6 +75,8 @@ type loop struct {
 	store      loopStore
 	heartbeats func() map[api.NodeID]time.Time
 	unanswered func() map[api.NodeID]time.Time
+	reached    func() map[api.NodeID]bool
+	resumed    func() time.Time
 	doubts     <-chan struct{} // receives a value when a node may be down soon
 	canaries   func() map[api.CanaryID]api.CanaryCount
 	now        func() time.Time
@@ -145,7 +147,7 @@ func (l *loop) next(ctx context.Context, updates <-chan raftstore.Update, due <-
 	if any {
 		at = steps.Sooner(at, l.now().Add(timerWaitMax))
 	}
-	at = steps.Sooner(at, l.decider.jobsDue)
+	at = steps.Sooner(at, steps.Sooner(l.decider.jobsDue, l.decider.spreadDue))
 	at = steps.Sooner(at, steps.Sooner(l.decider.livenessDue, l.decider.canaryDue))
 	if len(l.decider.left) > 0 {
 		at = l.now()
@@ -214,9 +216,9 @@ func (l *loop) pass(
 ) (wake, rested time.Time, err error) {
 	began := l.now()
 	in := steps.Input{Now: began, IDs: api.NewIDs(l.seed()), Leader: leader, AuthorityOverlap: l.settle,
-		Releases: l.releases}
+		Releases: l.releases, Resumed: l.resumed()}
 	if l.decider.checksNodes(ch, in.Now) { // these maps are long in a large rack
-		in.Heartbeats, in.Unanswered = l.heartbeats(), l.unanswered()
+		in.Heartbeats, in.Unanswered, in.Reached = l.heartbeats(), l.unanswered(), l.reached()
 		if down := l.decider.silentNodes(v, in); len(down) > 0 {
 			if err := l.propose(ctx, down, ch.Merge); err != nil {
 				return wake, rested, err
@@ -269,6 +271,7 @@ func (d *Decider) Decide(v *state.View, ch state.Changes, in steps.Input) (entri
 		wake = in.Now
 	}
 	wake = steps.Sooner(steps.Sooner(wake, d.jobsDue), steps.Sooner(d.livenessDue, d.canaryDue))
+	wake = steps.Sooner(wake, d.spreadDue)
 	if at, any := v.NextTimer(); any && at.After(in.Now) { // a timer that is due now changes the state
 		wake = steps.Sooner(wake, at)
 	}
@@ -284,7 +287,7 @@ func (d *Decider) checksNodes(ch state.Changes, now time.Time) bool {
 	return ch.All || !d.livenessDue.IsZero() && !now.Before(d.livenessDue)
 }
 
-// silentNodes decides which nodes are down. Their next check has its own time, livenessDue.
+// silentNodes decides which nodes are unreachable or down. Their next check has its own time, livenessDue.
 func (d *Decider) silentNodes(v *state.View, in steps.Input) (entries []state.Entry) {
 	cmds, due := liveness.Step(v, in)
 	d.livenessDue = due

@@ -85,6 +85,7 @@ func (f *fakeStore) loop(heartbeats map[api.NodeID]time.Time) *loop {
 	return &loop{
 		store: f, heartbeats: func() map[api.NodeID]time.Time { return heartbeats }, now: time.Now,
 		unanswered: func() map[api.NodeID]time.Time { return nil }, canaries: func() map[api.CanaryID]api.CanaryCount { return nil },
+		reached: func() map[api.NodeID]bool { return nil }, resumed: func() time.Time { return time.Time{} },
 		proposed: func([]state.Entry) {}, processed: func(uint64) {}, advanced: func() {},
 		seed: func() uint64 { return f.View().Index() + 1 }, log: slog.New(slog.DiscardHandler),
 	}

@@ -100,7 +100,7 @@ func checkReturn(n *api.Node, proof string, tokenCreated time.Time) error {
 	case n.ProofHash != "":
 		return api.Errorf(api.CodeDenied, "this machine does not have the data directory of node %s (%s); "+
 			"empty its data directory to make it a new node", n.Name, n.ID)
-	case n.Status != api.NodeDown:
+	case n.Status == api.NodeReady:
 		return api.Errorf(api.CodeConflict, "node %s (%s) is ready, and this machine cannot prove that it is that node; "+
 			"wait until the node is down, or empty the data directory of this machine to make it a new node", n.Name, n.ID)
 	case !tokenCreated.After(n.Since):

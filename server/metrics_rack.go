@@ -48,7 +48,7 @@ func (c rackCollector) Collect(ch chan<- prometheus.Metric) {
 	for s := api.StatePending; s < api.StateExited; s++ {
 		gauge(processesDesc, states[s], s.String())
 	}
-	nodes := map[api.NodeStatus]int{api.NodeReady: 0, api.NodeDown: 0}
+	nodes := map[api.NodeStatus]int{api.NodeReady: 0, api.NodeUnreachable: 0, api.NodeDown: 0}
 	disks := map[api.DiskLevel]int{api.DiskFine: 0, api.DiskFilling: 0, api.DiskNearlyFull: 0, api.DiskFull: 0}
 	for n := range v.Nodes() {
 		nodes[n.Status]++

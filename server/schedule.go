@@ -13,6 +13,7 @@ import (
 	"slipway/scheduler"
 	"slipway/server/capacity/jobs"
 	"slipway/server/steps"
+	"slipway/server/steps/displace"
 	"slipway/server/steps/ingress"
 )
 
@@ -35,6 +36,8 @@ type Decider struct {
 	livenessDue time.Time // zero for never
 	canaryDue   time.Time // the same for canaries
 	jobsDue     time.Time // and for jobs
+	spreadDue   time.Time // and for the spread of copies
+	spreadFrom  string    // the service at which its next round begins
 	most        int       // copies that a pass places and stops; 0 means moveMax
 }
 
@@ -111,6 +114,18 @@ func (d *Decider) runJobs(v *state.View, ch state.Changes, in steps.Input) (cmds
 		cmds = append(cmds, jobs.Place(v, d.cluster, ch, in)...)
 	}
 	return cmds, time.Time{}
+}
+
+// displace is the step for the processes of silent and sick nodes. It follows schedule, which updates the cluster.
+func (d *Decider) displace(v *state.View, _ state.Changes, in steps.Input) ([]state.Command, time.Time) {
+	asked := false
+	return displace.Step(v, in, func(copies []*api.Process) []*api.Process {
+		if !asked {
+			d.cluster.Reset(v)
+		}
+		asked = true
+		return d.cluster.Placeable(v, copies)
+	})
 }
 
 // catchUp updates the scheduler's model with the nodes that changed.

@@ -359,7 +359,7 @@ func TestPausedNodeTakesPartAgain(t *testing.T) {
 		r.machines["n1"].line.pause(12 * time.Second)
 		down := ""
 		r.must(nil, r.Events(r.ctx, client.EventQuery{Past: true}, func(e api.Event) error {
-			if e.Type == "node.down" {
+			if e.Type == "node.unreachable" {
 				down = e.Object
 			}
 			return nil

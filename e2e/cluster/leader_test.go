@@ -86,7 +86,7 @@ func TestTheLeaderLosesPower(t *testing.T) {
 	if err := promotion.Wait(); err != nil {
 		t.Errorf("the deployment with the hook: %v\n%s", err, &output)
 	}
-	if events := r.Must("events", "--all", "--last", "200"); strings.Contains(events, "node.down") {
+	if events := r.Must("events", "--all", "--last", "200"); strings.Contains(events, "node.unreachable") {
 		t.Errorf("a node was given up:\n%s", events)
 	}
 	t.Logf("%d rows were acknowledged", len(rows))

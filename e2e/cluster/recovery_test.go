@@ -145,7 +145,7 @@ func (r *rack) leftBehind() {
 	id := r.serverID(server)
 	r.must(node.PowerOff())
 	r.must(server.PowerOff())
-	r.says("nodes", "down")
+	r.says("nodes", "unreachable")
 	r.Must("rack", "ca", "rotate")
 	r.Await("forced replacement", time.Minute, func() (string, bool) { // refused while others are on their way, too
 		if out := r.Must("rack", "ca"); strings.Contains(out, r.Servers()[0].Name()) || strings.Contains(out, r.Servers()[2].Name()) {

@@ -143,7 +143,7 @@ func TestACopyOfANodesDisk(t *testing.T) {
 	}
 
 	r.must(first.PowerOff())
-	r.says("nodes", "down")
+	r.says("nodes", "unreachable")
 	r.logs(second, len(second.Output()), "has a copy of its data directory")
 	r.must(second.PowerOff())
 	r.must(second.PowerOn())

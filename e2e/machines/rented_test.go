@@ -218,7 +218,7 @@ func TestPlannedWorkIsNoFailure(t *testing.T) {
 		left := a.run("pgrep -af 'stand-i[n]'; true")
 		return left, left == ""
 	})
-	if now := processes(); !slices.Equal(before, now) || strings.Contains(l.must("events", "--all", "--last", "500"), "node.down") {
+	if now := processes(); !slices.Equal(before, now) || strings.Contains(l.must("events", "--all", "--last", "500"), "node.unreachable") {
 		t.Errorf("the copies were %s, and are %s", before, now)
 	}
 	load.unharmed("a slow restart")

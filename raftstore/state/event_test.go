@@ -39,7 +39,7 @@ var byMachines = []Command{
 	PutRehearsal{}, RenewPerson{}, SweepLogins{},
 	MoveFloating{}, NoteRecords{}, ReportEdge{}, // see package server/steps/edge
 	ReportWireGuard{},
-	ReportPaths{}, ShutDownNode{},
+	ReportPaths{}, ShutDownNode{}, SetConditions{}, MarkSilent{}, LoseProcesses{}, DisplaceCopies{}, ReinstateCopies{},
 	BeginAppBackup{}, DropAppBackup{}, BeginAppRestore{}, // see app_backup_test.go
 	BeginVolumeBackup{}, EndVolumeBackup{}, DropVolumeBackup{}, BeginFileRestore{}, StartFileRestore{}, PauseFileRestore{},
 	EndFileRestore{}, BeginMove{}, StartMove{}, PauseMove{}, EndMove{}, // see package server/data/volumes

@@ -91,7 +91,7 @@ func (s *Server) askAboutDrains(ctx context.Context, v *state.View, test string,
 	asks.SetLimit(drainAsksMax)
 	for i := range answers {
 		a := &answers[i]
-		if a.node.Status == api.NodeDown {
+		if a.node.Status != api.NodeReady {
 			a.err = errors.New("the node is down")
 			continue
 		}

@@ -97,8 +97,8 @@ func (s *Server) network(
 
 // callsOf returns the report of a node, or why there is none.
 func (s *Server) callsOf(ctx context.Context, n *api.Node) (report isolation.Report, why string) {
-	if n.Status == api.NodeDown {
-		return report, "it is down"
+	if n.Status != api.NodeReady {
+		return report, "it is " + string(n.Status)
 	}
 	if why := n.NoIsolation(); why != "" {
 		return report, why

@@ -255,6 +255,10 @@ func processInfo(v *state.View, p *api.Process) api.ProcessInfo {
 	if n, ok := v.Node(p.Node); ok && n.Name != "" {
 		info.Node = n.Name
 	}
+	if p.Live() && v.Silent(p) {
+		info.Status, info.Health, info.Ready = "unreachable", api.HealthUnknown, false
+		info.Message = "node " + info.Node + " does not answer; the process may still be running"
+	}
 	if o.State == api.StateExited {
 		code := o.ExitCode
 		info.Exit = &code

@@ -266,7 +266,7 @@ func serviceInfo(v *state.View, app api.AppName, r *api.Release, spec *api.Servi
 	}
 	info.Count, info.CPU, info.Memory = scale.Count, scale.Ask.CPU, scale.Ask.Memory
 	for p := range v.LiveOf(key) {
-		if p.Kind == api.KindService && p.Ready {
+		if p.Kind == api.KindService && p.Ready && !v.Silent(p) {
 			info.Ready++
 		}
 	}

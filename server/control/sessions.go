@@ -178,7 +178,7 @@ func (s *Server) chooseProcess(v *state.View, a *api.App, process, service strin
 	for p := range v.LiveOf(api.ServiceKey{App: a.Name, Service: spec.Name}) {
 		switch {
 		case p.Kind != api.KindService || p.Observed.State != api.StateRunning:
-		case p.Ready && p.Desired == api.DesiredRun:
+		case p.Ready && p.HoldsSlot() && !v.Silent(p):
 			ready = append(ready, p)
 		default:
 			running = append(running, p)

@@ -118,7 +118,7 @@ func unready(servers []api.Server) (why []string) {
 // agent does not know what only the new format has, such as where the volumes of an app are. Nodes that are down do
 // not count: they may be gone for good.
 func checkFinish(u api.Upgrade) error {
-	here := slices.DeleteFunc(slices.Clone(u.Nodes), func(n api.Node) bool { return n.Status == api.NodeDown })
+	here := slices.DeleteFunc(slices.Clone(u.Nodes), func(n api.Node) bool { return n.Status != api.NodeReady })
 	switch {
 	case len(u.Wait) > 0:
 		return api.Errorf(api.CodeConflict, "the upgrade cannot be finished now: %s", strings.Join(u.Wait, "; "))

@@ -87,6 +87,7 @@ func (s *Server) followAnswers(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
+			s.Resumed()
 			for _, c := range s.silent() {
 				s.probe(c)
 			}

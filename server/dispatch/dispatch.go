@@ -60,13 +60,14 @@ type Server struct {
 	pb.UnimplementedAgentsServer
 	cfg Config
 
-	mu       sync.Mutex
-	docs     *sharedDocs // nil unless this server is the leader
-	beats    map[api.NodeID]time.Time
-	sessions map[api.NodeID]*session
-	tunnels  map[string]*Tunnel // opened, waiting for the agent to dial back
-	lastID   uint64
-	loads    map[api.NodeID]nodeLoad
+	mu             sync.Mutex
+	docs           *sharedDocs // nil unless this server is the leader
+	beats          map[api.NodeID]time.Time
+	sessions       map[api.NodeID]*session
+	tunnels        map[string]*Tunnel // opened, waiting for the agent to dial back
+	lastID         uint64
+	awake, resumed time.Time // see Resumed
+	loads          map[api.NodeID]nodeLoad
 	// balancers are what routers reported last.
 	balancers map[api.NodeID][]api.BalancerStatus
 	canaries  map[api.NodeID][]api.CanaryCount
@@ -110,6 +111,7 @@ func (s *Server) Lead() (end func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.docs = d
+	s.awake = time.Time{}
 	clear(s.beats)
 	clear(s.loads)
 	clear(s.balancers)
@@ -232,13 +234,14 @@ func (s *Server) heard(node api.NodeID) {
 
 // session is one attached agent. A newer session of the same node replaces an older one.
 type session struct {
-	node   api.NodeID
-	boot   string // the BootID with which it has registered
-	began  time.Time
-	stream pb.Agents_AttachServer
-	socket *socket
-	end    context.CancelFunc
-	docs   *sharedDocs
+	node    api.NodeID
+	boot    string // the BootID with which it has registered
+	began   time.Time
+	stream  pb.Agents_AttachServer
+	socket  *socket
+	reaches []api.NodeID // silent nodes that answer its node; guarded by Server.mu
+	end     context.CancelFunc
+	docs    *sharedDocs
 	// changes: the agent understands messages that have only changes.
 	changes      bool
 	routeChanges bool          // also those of the route table
@@ -313,9 +316,9 @@ func (s *Server) Attach(stream pb.Agents_AttachServer) error {
 	c.poke()
 	s.mu.Unlock()
 	defer s.detach(c)
-	// marked as down since it registered
-	if n, known := s.cfg.Store.View().Node(node); !known || n.Status == api.NodeDown {
-		return pb.Error(api.Errorf(api.CodeConflict, "node %q was given up; it has to register again", node))
+	// marked as silent since it registered
+	if n, known := s.cfg.Store.View().Node(node); !known || n.Status != api.NodeReady {
+		return pb.Error(api.Errorf(api.CodeConflict, "node %q was silent; it has to register again", node))
 	}
 	received := make(chan error, 1)
 	go func() {
@@ -354,6 +357,7 @@ func (s *Server) heartbeat(ctx context.Context, c *session, doc []byte) error {
 		s.recordLoads(c.node, *beat.Loads)
 	}
 	if err == nil {
+		s.recordReaches(c, beat.Reaches)
 		s.recordDisk(ctx, c.node, beat)
 		s.recordWireGuard(ctx, c.node, beat.WireGuard)
 		s.recordPaths(ctx, c.node, beat.Paths)

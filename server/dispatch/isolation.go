@@ -105,7 +105,7 @@ func (d *isolationDoc) locate(v *state.View, stale state.Changes) {
 func (d *isolationDoc) locateNodes(v *state.View) {
 	up := map[string]bool{}
 	for n := range v.Nodes() {
-		up[n.Addr] = up[n.Addr] || n.Status != api.NodeDown
+		up[n.Addr] = up[n.Addr] || n.Status == api.NodeReady
 	}
 	all := slices.Collect(maps.Keys(up))
 	d.set(isolation.NodesName, all)

@@ -240,13 +240,13 @@ func maxTime(a, b time.Time) time.Time {
 	return b
 }
 
-// endDownSessions ends the sessions of nodes that are marked as down because they stopped responding. Such a node must
+// endDownSessions ends the sessions of nodes that are unreachable or down. Such a node must
 // register again.
 func (s *Server) endDownSessions(v *state.View, ch state.Changes) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for id := range ch.Nodes {
-		if n, known := v.Node(id); known && n.Status == api.NodeDown && s.sessions[id] != nil {
+		if n, known := v.Node(id); known && n.Status != api.NodeReady && s.sessions[id] != nil {
 			s.sessions[id].end()
 		}
 	}

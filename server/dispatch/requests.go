@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/server/steps/liveness"
 )
 
 // rateMin is the shortest time over which the rate of requests is measured. Routers report their counts every few
@@ -68,7 +69,7 @@ func (s *Server) Requests() (rates map[api.ServiceKey]float64, known bool) {
 	rates, known = map[api.ServiceKey]float64{}, true
 	now := s.cfg.Now()
 	for n := range v.Nodes() {
-		if !n.Router || n.Status != api.NodeReady {
+		if !n.Router || n.Status == api.NodeDown || n.Outage != nil && now.Sub(n.Outage.Since) > liveness.HoldMax {
 			continue
 		}
 		r, ok := s.requests[n.ID]

@@ -134,13 +134,15 @@ func (d *sharedDocs) nameAll(v *state.View) {
 
 // endpoints returns what a node's DNS answers for a service: the addresses of its healthy processes, with their port if
 // it is known. If none is healthy, it answers those that run: some become healthy only when others have found them. A
-// database that is not healthy may not be the primary, so no client must find it.
+// database that is not healthy may not be the primary, so no client must find it. One whose node is down keeps its
+// name, so that it serves again as soon as the network does.
 func endpoints(v *state.View, k api.ServiceKey) []netip.AddrPort {
 	if out := addressesOf(v, k, state.Endpoint); len(out) > 0 {
 		return out
 	}
 	return addressesOf(v, k, func(p *api.Process) string {
-		if spec, ok := v.Spec(p.Release, p.Service); !ok || spec.Resource != "" {
+		mayServe := p.Stranded() && p.Observed.Health == api.HealthHealthy && !p.Held
+		if spec, ok := v.Spec(p.Release, p.Service); !ok || spec.Resource != "" && !mayServe {
 			return ""
 		}
 		return state.Fallback(p)
@@ -171,7 +173,7 @@ func (d *sharedDocs) peer(v *state.View, id api.NodeID) {
 	if !ok || n.Subnet == "" {
 		n = &api.Node{ID: id}
 	}
-	for _, id := range append(d.addresses.set(id, n.Addr, n.Status != api.NodeDown), id) {
+	for _, id := range append(d.addresses.set(id, n.Addr, n.Status == api.NodeReady), id) {
 		one, ok := v.Node(id)
 		if !ok || one.Subnet == "" || d.addresses.replaced(id) {
 			d.peers.drop(string(id))

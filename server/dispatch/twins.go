@@ -41,7 +41,7 @@ func (s *Server) refuseTwin(ctx context.Context, claim api.Node) error {
 	if now, known := s.cfg.Store.View().Node(claim.ID); known && booted && moved && now.Status == api.NodeReady {
 		// The first one may be on its way to a new leader, or its agent restarts.
 		return api.Errorf(api.CodeConflict,
-			"node %s was at %s a moment ago; this machine can take its place when it counts as down", stored.Name, stored.Addr)
+			"node %s was at %s a moment ago; this machine can take its place when it is unreachable", stored.Name, stored.Addr)
 	}
 	return nil
 }

@@ -88,7 +88,7 @@ func met(v *state.View, a *api.App, release api.ReleaseID, spec *api.ServiceSpec
 	}
 	anyRelease := d == nil || spec.Resource == "" && sharesClients(v, d)
 	for q := range v.LiveOf(key) {
-		if q.Kind == api.KindService && q.Desired == api.DesiredRun &&
+		if q.Kind == api.KindService && q.Desired == api.DesiredRun && !q.Stranded() &&
 			(q.Ready || c == api.ConditionStarted && q.Observed.State == api.StateRunning) &&
 			(anyRelease || v.SameProcesses(q.Release, release, spec.Name)) {
 			return true

@@ -14,6 +14,10 @@ type Input struct {
 	IDs *api.IDs
 	// Leader is when this server became the leader.
 	Leader time.Time
+	// Resumed is when it last woke from a pause of its process or its machine; zero for never.
+	Resumed time.Time
+	// Reached has the silent nodes that other nodes reach. It is nil if Heartbeats is.
+	Reached map[api.NodeID]bool
 	// Heartbeats is when this leader last received something from the agent of each node. It is nil in a pass that does
 	// not look for silent nodes.
 	Heartbeats map[api.NodeID]time.Time
@@ -22,7 +26,7 @@ type Input struct {
 	Unanswered map[api.NodeID]time.Time
 	// Canaries is what the routers counted of each canary during its current share.
 	Canaries map[api.CanaryID]api.CanaryCount
-	// Silence is how long a node may be silent before it counts as down; 0 means the default.
+	// Silence is how long a node may be silent before it counts as unreachable; 0 means the default.
 	Silence time.Duration
 	// AuthorityOverlap is how long the old CA stays trusted after every machine has a certificate of the
 	// next one; 0 means the default.
@@ -42,15 +46,34 @@ func (l ReleaseLimits) Or(s api.RackSettings) ReleaseLimits {
 }
 
 // Since returns when a wait started that began at one of the given times: the latest of them, but not before this
-// server became the leader. So no deadline passes while there is no leader.
+// leader began to listen. So no deadline passes while there is no leader.
 func (in Input) Since(began ...time.Time) time.Time {
-	at := in.Leader
+	at := in.Listening()
 	for _, t := range began {
 		if t.After(at) {
 			at = t
 		}
 	}
 	return at
+}
+
+// Listening returns since when this leader has been able to hear the nodes.
+func (in Input) Listening() time.Time { return Later(in.Leader, in.Resumed) }
+
+// Past returns a time from the state. If a clock that was far ahead wrote it, it returns Listening instead.
+func (in Input) Past(t time.Time) time.Time {
+	if state.FromFuture(t, in.Now) {
+		return in.Listening()
+	}
+	return t
+}
+
+// Later returns the later of two times.
+func Later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
 }
 
 // Sooner returns the earlier of two wake-up times; zero means never.

@@ -125,8 +125,8 @@ func (r *runner) reason(err error) api.Reason {
 func (r *runner) on(ctx context.Context, nodes []api.NodeID, work func(context.Context) error) error {
 	return term.While(ctx, r.Store, func(v *state.View) error {
 		for _, id := range nodes {
-			if n, ok := v.Node(id); !ok || n.Status == api.NodeDown {
-				return api.Errorf(api.CodeUnavailable, "node %s is down", v.NodeName(id))
+			if n, ok := v.Node(id); !ok || n.Status != api.NodeReady {
+				return api.Errorf(api.CodeUnavailable, "node %s does not answer", v.NodeName(id))
 			}
 		}
 		return nil

@@ -93,7 +93,7 @@ type usage struct {
 // load returns the usage of a service.
 func (m *Measured) load(v *state.View, key api.ServiceKey) (u usage) {
 	for p := range v.LiveOf(key) {
-		if p.Kind != api.KindService {
+		if p.Kind != api.KindService || p.Stranded() {
 			continue
 		}
 		l, measured := m.Loads[p.ID]

@@ -87,7 +87,7 @@ func (a floating) nameHolder(m *state.MoveFloating) {
 
 // failure says why a node cannot serve at the address; "" if it can, or has not said yet.
 func (a floating) failure(n *api.Node) string {
-	if why := unhealthy(n); why != "" {
+	if why := unhealthy(a.v, n); why != "" {
 		return why
 	}
 	if r := n.Edge.Of(a.Addr); r.State == api.FloatingUnable {
@@ -96,11 +96,12 @@ func (a floating) failure(n *api.Node) string {
 	return ""
 }
 
-// unhealthy says why the router of a node does not serve; "" if it does.
-func unhealthy(n *api.Node) string {
+// unhealthy says why the router of a node does not serve; "" if it does. That of an unreachable node serves until it
+// misses a route table.
+func unhealthy(v *state.View, n *api.Node) string {
 	switch {
-	case n.Status != api.NodeReady:
-		return "node " + n.Name + " is down"
+	case n.Status == api.NodeDown, n.Status == api.NodeUnreachable && n.RoutesAcked < v.RoutesVersion():
+		return "node " + n.Name + " is " + string(n.Status)
 	case !n.Router:
 		return "node " + n.Name + " has no router"
 	case n.Edge.RouterProblem != "":
@@ -125,7 +126,8 @@ func (a floating) leaves(n *api.Node) string {
 func (a floating) choose(urgent bool, holder, from api.NodeID) (best api.NodeID) {
 	most := 0
 	for n := range a.v.Nodes() {
-		if n.ID == holder || n.ID == from || n.Pool != a.Pool || a.stateOn(n.ID) != api.FloatingReady || unhealthy(n) != "" {
+		if n.ID == holder || n.ID == from || n.Pool != a.Pool || a.stateOn(n.ID) != api.FloatingReady ||
+			unhealthy(a.v, n) != "" {
 			continue
 		}
 		rank := 3

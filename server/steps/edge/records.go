@@ -165,7 +165,7 @@ func Wanted(v *state.View, name *api.DNSName) []api.NodeRecord {
 	var has, others, wanted []api.NodeRecord
 	for _, r := range Addresses(v, name.Pool) {
 		switch n, _ := v.Node(r.Node); {
-		case n.Draining || unhealthy(n) != "":
+		case n.Draining || unhealthy(v, n) != "":
 		case index(name.Records, r.Addr) >= 0 || slices.Contains(name.Foreign, r.Addr):
 			has = append(has, r)
 		default:

@@ -62,13 +62,25 @@ func routeOf(v *state.View, a *api.App, s *api.Service) (api.Route, *api.Service
 			r.Hosts = addHost(r.Hosts, strings.ToLower(d))
 		}
 	}
-	for q := range v.LiveOf(s.Key) {
-		if t, ok := targetOf(v, q, release, &r); ok {
-			r.Targets = append(r.Targets, t)
-		}
+	addTargets(v, release, &r, false)
+	if len(r.Targets) == 0 {
+		addTargets(v, release, &r, true)
 	}
 	divide(v, a, &r)
 	return r, spec
+}
+
+// addTargets adds either the stranded copies of a service to its route, or the others. No router reaches a stranded
+// copy now. But if it is the last one, it should serve again as soon as the network does.
+func addTargets(v *state.View, release api.ReleaseID, r *api.Route, stranded bool) {
+	for q := range v.LiveOf(r.Key) {
+		if q.Stranded() != stranded {
+			continue
+		}
+		if t, ok := targetOf(v, q, release, r); ok {
+			r.Targets = append(r.Targets, t)
+		}
+	}
 }
 
 func addHost(hosts []string, host string) []string {

@@ -57,17 +57,23 @@ func portions(ready state.SetReady, moves state.SetDesired) (cmds []state.Comman
 	return cmds
 }
 
-// routers is what the routers of all ready nodes have acknowledged.
+// routers is what the healthy routers of all ready nodes have acknowledged.
 type routers struct {
+	// stale is the oldest version among the routers that cannot acknowledge, but may still get requests.
+	stale    uint64
 	oldest   uint64 // all of them serve this version or a newer one
 	draining map[api.ProcessID]bool
 	any      bool
 }
 
 func acknowledged(v *state.View) routers {
-	r := routers{oldest: ^uint64(0), draining: map[api.ProcessID]bool{}}
+	r := routers{oldest: ^uint64(0), stale: ^uint64(0), draining: map[api.ProcessID]bool{}}
 	for n := range v.Nodes() {
-		if !n.Router || n.Status != api.NodeReady {
+		if !n.Router || n.Status == api.NodeDown {
+			continue
+		}
+		if n.Status == api.NodeUnreachable || n.Conditions.Of(api.NodeRouter) != nil {
+			r.stale = min(r.stale, n.RoutesAcked)
 			continue
 		}
 		r.any = true
@@ -120,8 +126,11 @@ func (p *pass) process(q *api.Process) {
 // process stays ready while it is healthy and in the table: a new router loads the whole table before its first
 // request.
 func (p *pass) isReady(q *api.Process) bool {
-	if q.Observed.State != api.StateRunning || q.Observed.Health != api.HealthHealthy || q.Held ||
+	if q.Observed.State != api.StateRunning || q.Observed.Health != api.HealthHealthy || q.Held || q.Stranded() ||
 		q.Kind == api.KindTask { // nobody asks, and it would be one more command for each
+		return false
+	}
+	if !q.Ready && p.v.Silent(q) { // it may have ended since its last report
 		return false
 	}
 	if q.Kind != api.KindService {
@@ -156,6 +165,8 @@ func (p *pass) drain(q *api.Process) {
 	}
 	limit := q.DrainSince.Add(spec.Drain)
 	drained := !p.acks.any || p.acks.oldest >= p.v.RoutesChanged(q.App) && !p.acks.draining[q.ID]
+	// Load balancers need time to notice a router that is left behind. Until then, its table must stay usable.
+	drained = drained && p.acks.stale >= p.v.RoutesChanged(q.App)
 	if last := limit.Add(drainSlack); !drained && p.in.Now.Before(last) {
 		p.wake = steps.Sooner(p.wake, last)
 		return

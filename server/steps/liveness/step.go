@@ -1,6 +1,7 @@
 package liveness
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -9,7 +10,7 @@ import (
 	"slipway/server/steps"
 )
 
-// SilenceMax is how long a node may be silent before its processes are replaced, unless the rack is configured
+// SilenceMax is how long a node may be silent before it counts as unreachable, unless the rack is configured
 // otherwise.
 const SilenceMax = 10 * time.Second
 
@@ -30,77 +31,110 @@ const searchFactor = 3
 // after the other, and a node that waits for its turn is not silent.
 const greetCost = 5 * time.Millisecond
 
-// If many nodes become silent at once, the fault is more likely on this side than on theirs, and to replace everything
-// at once would make things worse. So nothing is replaced for holdMax longer. If the fault lasts, it is real.
+// Other nodes have vouchMax to say that they reach a silent node. In a large rack they learn of it later, by vouchCost
+// for each node.
 const (
-	holdFrom    = 4  // nodes
-	holdPercent = 30 // of the nodes that were ready
-	holdMax     = 2 * time.Minute
+	vouchMax  = 1500 * time.Millisecond
+	vouchCost = time.Millisecond
 )
 
-// silent is a node that passed its deadline.
+// recheckEvery is how often the step runs while the brake holds, because a heartbeat may release it.
+const recheckEvery = time.Second
+
+// silent is the silence of a node.
 type silent struct {
-	node  api.NodeID
 	since time.Time // when it last sent something, or could have
 	limit time.Duration
 }
 
-// deadline is when the node counts as down.
+// deadline is when the node counts as unreachable.
 func (s silent) deadline() time.Time { return s.since.Add(s.limit) }
 
-// Soonest is how soon after it has become ready a node can count as down.
+// Soonest is how soon after it has become ready a node can count as unreachable.
 const Soonest = machineSilenceMax
 
-// Step finds the nodes that became silent, and returns when the next one may have been silent for too long.
+// pass is one call of Step.
+type pass struct {
+	in    steps.Input
+	nodes time.Duration // how many there are, as a factor
+	brake Brake
+	cmds  []state.Command
+	wake  time.Time
+}
+
+// Step changes the status of silent nodes, and returns when it has to run again.
 func Step(v *state.View, in steps.Input) (cmds []state.Command, wake time.Time) {
-	limit := in.Silence
-	if limit == 0 {
-		limit = SilenceMax
-	}
-	var gone []silent
-	ready := 0
+	p := &pass{in: in, brake: NewBrake(v, in)}
+	p.nodes = time.Duration(p.brake.heard + p.brake.silent)
 	for n := range v.Nodes() {
-		if n.Status == api.NodeReady {
-			ready++
+		switch {
+		case n.Status == api.NodeReady:
+			p.ready(n, v.Format())
+		case n.Outage == nil: // it has shut down, or never started
+		case n.Status == api.NodeUnreachable:
+			p.unreachable(n)
+		case in.Reached[n.ID] && n.Problem == "":
+			p.mark(n, api.NodeUnreachable, "other nodes reach it again")
 		}
 	}
-	for n := range v.Nodes() {
-		if n.Status != api.NodeReady {
-			continue
-		}
-		s := silence(n, in, limit, time.Duration(ready)*greetCost)
-		if since, attached := in.Unanswered[n.ID]; attached {
-			s.limit = max(limit, agentSilenceMax)
-			machine := silent{n.ID, since, min(limit, machineSilenceMax)}
-			if !since.IsZero() && machine.deadline().Before(s.deadline()) {
-				s = machine
-			}
-		}
-		if deadline := s.deadline(); in.Now.Before(deadline) {
-			wake = steps.Sooner(wake, deadline)
-			continue
-		}
-		gone = append(gone, s)
+	return p.cmds, p.wake
+}
+
+// reached reports whether a time has come. If not, the step is repeated then.
+func (p *pass) reached(at time.Time) bool {
+	if p.in.Now.Before(at) {
+		p.wake = steps.Sooner(p.wake, at)
+		return false
 	}
-	hold := ready >= holdFrom && 100*len(gone) > holdPercent*ready
-	for _, s := range gone {
-		if until := s.deadline().Add(holdMax); hold && in.Now.Before(until) {
-			wake = steps.Sooner(wake, until)
-			continue
+	return true
+}
+
+func (p *pass) mark(n *api.Node, to api.NodeStatus, reason string) {
+	p.cmds = append(p.cmds, state.MarkSilent{Node: n.ID, From: n.Status, To: to, Reason: reason})
+	p.wake = steps.Sooner(p.wake, p.in.Now.Add(vouchMax))
+}
+
+// ready marks a node as unreachable once it has been silent for too long. A rack of an older format cannot record
+// that, so there the node is down at once, and its processes are lost.
+func (p *pass) ready(n *api.Node, format uint32) {
+	limit := cmp.Or(p.in.Silence, SilenceMax)
+	s := silence(n, p.in, limit, p.nodes*greetCost)
+	if since, attached := p.in.Unanswered[n.ID]; attached {
+		s.limit = max(limit, agentSilenceMax)
+		machine := silent{steps.Later(since, p.in.Resumed), min(limit, machineSilenceMax)}
+		if !since.IsZero() && machine.deadline().Before(s.deadline()) {
+			s = machine
 		}
-		cmds = append(cmds, state.SetNodeStatus{
-			Node: s.node, Status: api.NodeDown, Reason: fmt.Sprintf("silent for %s", in.Now.Sub(s.since).Round(time.Second)),
-		})
 	}
-	return cmds, wake
+	if !p.reached(s.deadline()) {
+		return
+	}
+	reason := fmt.Sprintf("silent for %s", p.in.Now.Sub(s.since).Round(time.Second))
+	if format >= state.FormatV05 {
+		p.mark(n, api.NodeUnreachable, reason)
+	} else if !p.brake.many(s.since) || p.reached(s.deadline().Add(HoldMax)) {
+		p.cmds = append(p.cmds, state.SetNodeStatus{Node: n.ID, Status: api.NodeDown, Reason: reason})
+	}
+}
+
+// unreachable marks a node as down if no other node reaches it, unless the brake holds.
+func (p *pass) unreachable(n *api.Node) {
+	if p.in.Reached[n.ID] || !p.reached(p.in.Past(n.Since).Add(vouchMax+p.nodes*vouchCost)) {
+		return
+	}
+	if at, ok := p.brake.Until(n.Outage); ok && p.reached(at) {
+		p.mark(n, api.NodeDown, "no other node reaches it")
+	} else if p.brake.quiet > 0 {
+		p.wake = steps.Sooner(p.wake, p.in.Now.Add(recheckEvery))
+	}
 }
 
 // silence returns since when a node is silent, and for how long it may be. This leader has received nothing from
 // before its election, and a node that has just become ready may not have sent its first heartbeat. greet is how long
 // the leader may take to accept all nodes.
 func silence(n *api.Node, in steps.Input, limit, greet time.Duration) silent {
-	s := silent{n.ID, in.Leader.Add(greet), searchFactor * limit}
-	if beat, ok := in.Heartbeats[n.ID]; ok && !beat.Before(in.Leader) {
+	s := silent{in.Listening().Add(greet), searchFactor * limit}
+	if beat, ok := in.Heartbeats[n.ID]; ok && !beat.Before(in.Listening()) {
 		s.since, s.limit = beat, limit
 	}
 	if n.Since.After(s.since) && n.Since.Before(in.Now.Add(limit)) { // else a clock was far ahead

@@ -18,36 +18,35 @@ func TestStep(t *testing.T) {
 		beats    []time.Duration // of n1, n2 …, from t0; negative for never
 		answered []time.Duration // by the machines of n1, n2 …, which have sessions; 0 if they answer now
 		leader   time.Duration
+		resumed  time.Duration
 		now      time.Duration
 		limit    time.Duration
-		down     string
+		marked   string
 		wake     time.Duration // 0 for none
 	}{
-		"all speak":                     {beats: []time.Duration{s(98), s(99)}, now: s(100), wake: s(108)},
-		"one is silent":                 {beats: []time.Duration{s(90), s(99)}, now: s(100), down: "n1 ", wake: s(109)},
-		"not yet":                       {beats: []time.Duration{s(90), s(99)}, now: s(100) - 1, wake: s(100)},
-		"a new leader gives a grace":    {beats: []time.Duration{-1, -1}, leader: s(95), now: s(121), wake: s(125) + 2*greetCost},
-		"and no more than that":         {beats: []time.Duration{-1, s(119)}, leader: s(95), now: s(125) + 2*greetCost, down: "n1 ", wake: s(129)},
-		"of others it has heard":        {beats: []time.Duration{s(96), s(99)}, answered: []time.Duration{s(100) - machineSilenceMax, s(99)}, leader: s(96), now: s(100), down: "n1 ", wake: s(99) + machineSilenceMax},
-		"another limit":                 {beats: []time.Duration{s(90), s(99)}, now: s(100), limit: s(30), wake: s(120)},
-		"a small rack is not held back": {beats: []time.Duration{s(1), s(1)}, now: s(100), down: "n1 n2 "},
-		"no answer":                     {beats: []time.Duration{s(94), s(95)}, answered: []time.Duration{s(100) - machineSilenceMax, s(97)}, now: s(100), down: "n1 ", wake: s(97) + machineSilenceMax},
-		"all machines answer":           {beats: []time.Duration{s(95), s(99)}, answered: []time.Duration{0, 0}, now: s(100), wake: s(95) + agentSilenceMax},
-		"only the agent is silent":      {beats: []time.Duration{s(80), s(95)}, answered: []time.Duration{s(99), s(99)}, now: s(100), wake: s(99) + machineSilenceMax},
-		"but not for ever":              {beats: []time.Duration{s(70), s(95)}, answered: []time.Duration{s(99), s(99)}, now: s(100), down: "n1 ", wake: s(99) + machineSilenceMax},
-		"as long as the rack allows":    {beats: []time.Duration{s(50), s(95)}, answered: []time.Duration{s(99), s(99)}, now: s(100), limit: s(60), wake: s(99) + machineSilenceMax},
-		"half of a rack at once":        {beats: []time.Duration{s(90), s(90), s(99), s(99)}, now: s(100), wake: s(109)},
-		"a quarter is real":             {beats: []time.Duration{s(90), s(99), s(99), s(99)}, now: s(100), down: "n1 ", wake: s(109)},
-		"so is half for two minutes":    {beats: []time.Duration{s(90), s(90), s(219), s(219)}, now: s(220), down: "n1 n2 ", wake: s(229)},
+		"all speak":                   {beats: []time.Duration{s(98), s(99)}, now: s(100), wake: s(108)},
+		"one is silent":               {beats: []time.Duration{s(90), s(99)}, now: s(100), marked: "n1 ", wake: s(109)},
+		"not yet":                     {beats: []time.Duration{s(90), s(99)}, now: s(100) - 1, wake: s(100)},
+		"a new leader gives a grace":  {beats: []time.Duration{-1, -1}, leader: s(95), now: s(121), wake: s(125) + 2*greetCost},
+		"and no more than that":       {beats: []time.Duration{-1, s(119)}, leader: s(95), now: s(125) + 2*greetCost, marked: "n1 ", wake: s(129)},
+		"of others it has heard":      {beats: []time.Duration{s(96), s(99)}, answered: []time.Duration{s(100) - machineSilenceMax, s(99)}, leader: s(96), now: s(100), marked: "n1 ", wake: s(99) + machineSilenceMax},
+		"a paused leader counts anew": {beats: []time.Duration{s(60), s(60)}, answered: []time.Duration{0, 0}, resumed: s(100), now: s(100), wake: s(130) + 2*greetCost},
+		"another limit":               {beats: []time.Duration{s(90), s(99)}, now: s(100), limit: s(30), wake: s(120)},
+		"no answer":                   {beats: []time.Duration{s(94), s(95)}, answered: []time.Duration{s(100) - machineSilenceMax, s(97)}, now: s(100), marked: "n1 ", wake: s(97) + machineSilenceMax},
+		"all machines answer":         {beats: []time.Duration{s(95), s(99)}, answered: []time.Duration{0, 0}, now: s(100), wake: s(95) + agentSilenceMax},
+		"only the agent is silent":    {beats: []time.Duration{s(80), s(95)}, answered: []time.Duration{s(99), s(99)}, now: s(100), wake: s(99) + machineSilenceMax},
+		"but not for ever":            {beats: []time.Duration{s(70), s(95)}, answered: []time.Duration{s(99), s(99)}, now: s(100), marked: "n1 ", wake: s(99) + machineSilenceMax},
+		"as long as the rack allows":  {beats: []time.Duration{s(50), s(95)}, answered: []time.Duration{s(99), s(99)}, now: s(100), limit: s(60), wake: s(99) + machineSilenceMax},
 	} {
 		t.Run(name, func(t *testing.T) {
 			st, in := state.New(), steps.Input{
 				Now: t0.Add(c.now), Leader: t0.Add(c.leader), Heartbeats: map[api.NodeID]time.Time{}, Silence: c.limit,
-				Unanswered: map[api.NodeID]time.Time{},
+				Unanswered: map[api.NodeID]time.Time{}, Resumed: t0.Add(c.resumed),
 			}
+			st.Apply(1, state.Entry{At: t0, Command: state.RaiseFormat{To: state.FormatNewest}})
 			for i, beat := range c.beats {
 				id := api.NodeID(fmt.Sprintf("n%d", i+1))
-				st.Apply(uint64(i+1), state.Entry{At: t0, Command: state.RegisterNode{Node: api.Node{
+				st.Apply(uint64(i+2), state.Entry{At: t0, Command: state.RegisterNode{Node: api.Node{
 					ID: id, Name: string(id), Capacity: api.Amount{CPU: 1, Memory: 1},
 				}}})
 				if beat >= 0 {
@@ -60,12 +59,15 @@ func TestStep(t *testing.T) {
 				}
 			}
 			cmds, wake := Step(st.View(), in)
-			down := ""
+			marked := ""
 			for _, cmd := range cmds {
-				down += string(cmd.(state.SetNodeStatus).Node) + " "
+				marked += string(cmd.(state.MarkSilent).Node) + " "
 			}
-			if down != c.down {
-				t.Errorf("down are %q, want %q", down, c.down)
+			if marked != c.marked {
+				t.Errorf("unreachable are %q, want %q", marked, c.marked)
+			}
+			if marked != "" {
+				c.wake = min(c.wake, c.now+vouchMax)
 			}
 			if want := t0.Add(c.wake); c.wake == 0 && !wake.IsZero() || c.wake != 0 && !wake.Equal(want) {
 				t.Errorf("wakes at %s, want %s", wake, want)

@@ -42,8 +42,8 @@ func (p *pass) failure(d *api.Deployment) *api.Failure {
 			}
 			continue
 		}
-		if q.Desired != api.DesiredRun || q.Observed.State == api.StateLost {
-			continue // stopped by the rack, or lost with its node
+		if q.Desired != api.DesiredRun || q.Observed.State == api.StateLost || q.Displaced != api.NotDisplaced {
+			continue // stopped by the rack, or its node is at fault
 		}
 		f := p.unhealthy(q, &t)
 		if !q.Live() && !p.bears(d, q) {
@@ -128,12 +128,13 @@ func (p *pass) unhealthy(q *api.Process, t *failureCounts) *api.Failure {
 		return nil
 	}
 	spec, ok := p.v.Spec(q.Release, q.Service)
-	if !ok {
+	heard, judged := p.judged(q)
+	if !ok || !judged {
 		return nil
 	}
 	if o.Health == api.HealthUnhealthy {
 		patience := max(bootMax, spec.ProgressDeadline)
-		until, boots := p.in.Since(o.Started, q.Created).Add(patience), q.ReadyAt.IsZero() && isStarting(o, spec)
+		until, boots := p.in.Since(o.Started, q.Created, heard).Add(patience), q.ReadyAt.IsZero() && isStarting(o, spec)
 		if boots && p.in.Now.Before(until) {
 			p.wake = steps.Sooner(p.wake, until)
 			return nil
@@ -156,7 +157,7 @@ func (p *pass) unhealthy(q *api.Process, t *failureCounts) *api.Failure {
 		return newFailure(q, reason)
 	}
 	// The node's clock may be behind: no copy started before it was created.
-	deadline := p.in.Since(o.Started, q.Created).Add(spec.VerdictWithin())
+	deadline := p.in.Since(o.Started, q.Created, heard).Add(spec.VerdictWithin())
 	if !p.in.Now.Before(deadline) {
 		return newFailure(q, fmt.Sprintf("%s did not become healthy within %s", q.Service, spec.VerdictWithin()))
 	}

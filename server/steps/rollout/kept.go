@@ -73,7 +73,11 @@ func (p *pass) keptFailure(d *api.Deployment, q *api.Process) *api.Failure {
 	if !ok || q.Ready || q.Desired != api.DesiredRun || o.State != api.StateRunning || o.Health == api.HealthHealthy {
 		return nil
 	}
-	deadline := p.in.Since(d.Created, q.ReadyAt, o.Started).Add(spec.VerdictWithin())
+	heard, judged := p.judged(q)
+	if !judged {
+		return nil
+	}
+	deadline := p.in.Since(d.Created, q.ReadyAt, o.Started, heard).Add(spec.VerdictWithin())
 	if p.in.Now.Before(deadline) {
 		p.wake = steps.Sooner(p.wake, deadline)
 		return nil

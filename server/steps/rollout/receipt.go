@@ -65,7 +65,7 @@ func (p *pass) serviceReceipt(d *api.Deployment, name api.ServiceName, routers, 
 		case stopped:
 			s.MoreStopped++
 		}
-		if q.Live() && q.Ready && q.Release == of {
+		if q.HoldsSlot() && q.Ready && q.Release == of {
 			s.Ready++
 			if q.Created.Before(d.Created) && p.v.Format() >= keptFormat {
 				s.Kept++
@@ -91,7 +91,7 @@ func processReceipt(q *api.Process, routers int) api.ProcessReceipt {
 func (p *pass) routers() int {
 	n := 0
 	for node := range p.v.Nodes() {
-		if node.Router && node.Status == api.NodeReady {
+		if node.Router && node.Status == api.NodeReady && node.Conditions.Of(api.NodeRouter) == nil {
 			n++
 		}
 	}

@@ -20,13 +20,13 @@ const causeCancelled = "cancelled by a user"
 
 // Step moves all open deployments at their pace, and keeps all other services at their scale.
 func Step(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command, wake time.Time) {
-	leaving := draining(v)
+	leaving, silent := draining(v), unreachable(v)
 	for _, a := range apps(v, ch) {
 		if a.Deleting {
 			cmds = append(cmds, wantNothing(v, a.Name)...)
 			continue
 		}
-		p := &pass{v: v, app: a, in: in, draining: leaving}
+		p := &pass{v: v, app: a, in: in, draining: leaving, unreachable: silent}
 		p.step()
 		cmds = append(cmds, p.cmds...)
 		wake = steps.Sooner(wake, p.wake)
@@ -91,6 +91,7 @@ type pass struct {
 	wake time.Time
 	// draining has the names of the nodes that drain.
 	draining       map[api.NodeID]string
+	unreachable    map[api.NodeID]bool
 	sourceReleases map[serviceRelease]api.ReleaseID // see sourceRelease
 	// began is when the deployment that is rolled back began; zero if there is none.
 	began time.Time
@@ -297,6 +298,10 @@ func (p *pass) unready(release api.ReleaseID) []*api.Process {
 // stalled returns the failure of a deployment that made no progress.
 func (p *pass) stalled(d *api.Deployment, limit time.Duration) *api.Failure {
 	f := &api.Failure{Reason: fmt.Sprintf("no copy became ready within %s", limit)}
+	if q := p.awaitedNode(d.Release); q != nil {
+		f.Reason += fmt.Sprintf(": %s runs on node %s, which is unreachable", q.Service, p.v.NodeName(q.Node))
+		return f
+	}
 	if service, why := p.awaited(d.Release); why != "" {
 		f.Service, f.Reason = service, f.Reason+": "+string(service)+" waits for "+why
 		return f

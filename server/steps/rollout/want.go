@@ -23,6 +23,7 @@ type tally struct {
 	readyOf      map[api.ReleaseID]int
 	staleReady   int
 	singleton    bool // one of the old copies is a singleton
+	unsure       bool // a copy is on an unreachable node, so nobody knows whether it serves
 }
 
 // proved reports whether the release has copies, and all of them are ready.
@@ -60,6 +61,11 @@ func (p *pass) tally(svc *api.Service, release api.ReleaseID) (t tally) {
 		if q.Kind != api.KindService || p.side.hides(q.Service, q.Release) {
 			continue
 		}
+		if q.Displaced != api.NotDisplaced && (q.Release == release || q.Stranded() || q.Desired != api.DesiredRun) {
+			t.singleton = t.singleton || q.Release != release && p.isSingleton(q.Release, q.Service)
+			continue // it has no slot, see package displace
+		}
+		t.unsure = t.unsure || q.HoldsSlot() && p.unreachable[q.Node]
 		if q.Ready {
 			t.readyOf[q.Release]++
 		}
@@ -142,6 +148,9 @@ func (p *pass) want(svc *api.Service, release api.ReleaseID) ([]api.Want, bool) 
 	if t.old > t.leaving && steps.NoSuccessor(p.v, svc, spec, release) != "" {
 		return svc.Want, false
 	}
+	if t.old > t.leaving && t.unsure && !spec.Agent {
+		return p.rescaled(svc, spec), false // until the node returns, or its copies are displaced
+	}
 	b := boundsOf(spec, n)
 	if t.singleton {
 		b = inTurn(n)
@@ -192,6 +201,8 @@ func (p *pass) claimsRoom(svc *api.Service, release api.ReleaseID, t tally) bool
 	switch {
 	case svc.Waiting == "", api.ReasonTasksGiveWay.Explains(svc.Reason, svc.Waiting):
 		return false
+	case len(p.unreachable) > 0 && !p.outagesLast():
+		return false // there may be room again in a moment
 	case len(t.others) == 0:
 		return true
 	case !t.unplaced():
@@ -255,7 +266,7 @@ func (p *pass) scale(svc *api.Service, spec *api.ServiceSpec) int {
 	}
 	n := 0
 	for node := range p.v.Nodes() {
-		stays := node.Status == api.NodeReady && !node.Draining && hosts[node.ID]
+		stays := node.Status != api.NodeDown && !node.Draining && hosts[node.ID]
 		if spec.Suits(node) && (node.Eligible() || stays) {
 			n++
 		}

@@ -35,8 +35,8 @@ func machines(v *state.View) iter.Seq[api.Laggard] {
 		}
 		for n := range v.Nodes() {
 			m := api.Laggard{Machine: "node/" + string(n.ID), Name: n.Name}
-			if n.Status == api.NodeDown {
-				m.Why = "; it is down"
+			if n.Status != api.NodeReady {
+				m.Why = "; it is " + string(n.Status)
 			}
 			if !yield(m) {
 				return

@@ -128,9 +128,9 @@ func (p *pass) unfit(s *api.Standby) string {
 		return "its node was removed"
 	case n.Draining:
 		return "node " + n.Name + " is draining"
-	case n.Status == api.NodeDown && p.over(n.Since, awayMax):
-		return "its node is down"
-	case n.Status != api.NodeDown && (q == nil || !q.Live()) && p.spec != nil &&
+	case n.Status != api.NodeReady && p.over(n.Since, awayMax):
+		return "its node is " + string(n.Status)
+	case n.Status == api.NodeReady && (q == nil || !q.Live()) && p.spec != nil &&
 		steps.NoRoom(p.v, s.Node, p.spec, api.Amount{}) != "" && !p.v.InUse(p.r, s.Generation):
 		return "its node cannot run it"
 	}

@@ -79,6 +79,8 @@ func (p *pass) leave() state.Command {
 		case p.heldBack(): // no commit waits, and adopt needs to know that the primary has made none alone
 		case n.Status == api.NodeDown && poll.sent.After(n.Since):
 			reason = "its node is down"
+		case n.Status == api.NodeUnreachable && poll.sent.After(n.Since) && p.hasOtherWitness(&s):
+			reason = "its node is unreachable"
 		case poll.sent.Sub(p.progressOf(s.Number, p.in.Now).moved) >= stallMax:
 			reason = "it has taken nothing for " + stallMax.String()
 		case p.deaf(&s):
@@ -101,7 +103,8 @@ func (p *pass) enter() state.Command {
 		case up && s.Joining():
 			delete(p.progress, s.Number)
 			return state.SetStandby{Database: p.db, Standby: s.Number, Status: api.StandbyBehind}
-		case s.Status != api.StandbySync && p.fresh() && p.inStep(s) && p.surplus() != s && p.sends(s.Number):
+		case s.Status != api.StandbySync && p.fresh() && p.inStep(s) && p.surplus() != s && p.sends(s.Number) &&
+			(p.heard(s) || !p.hasOtherWitness(s)):
 			return state.SetStandby{Database: p.db, Standby: s.Number, Status: api.StandbySync}
 		}
 	}
@@ -111,4 +114,17 @@ func (p *pass) enter() state.Command {
 // sends reports whether a standby was connected at the last poll.
 func (p *pass) sends(standby int32) bool {
 	return slices.ContainsFunc(p.polled.Senders, func(s Sender) bool { return s.Standby == standby })
+}
+
+// heard reports whether the leader can give orders to a standby. A failover needs that of each one that counts.
+func (p *pass) heard(s *api.Standby) bool {
+	n, known := p.v.Node(s.Node)
+	return known && n.Status == api.NodeReady
+}
+
+// hasOtherWitness reports whether another standby, which the leader hears, acknowledges commits.
+func (p *pass) hasOtherWitness(s *api.Standby) bool {
+	return slices.ContainsFunc(p.v.Usable(p.r), func(other api.Standby) bool {
+		return other.Number != s.Number && other.Status == api.StandbySync && p.heard(&other)
+	})
 }

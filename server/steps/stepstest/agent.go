@@ -2,6 +2,7 @@ package stepstest
 
 import (
 	"slices"
+	"strconv"
 	"time"
 
 	"slipway/api"
@@ -29,7 +30,7 @@ func (r *Rack) agents() {
 			continue
 		}
 		r.beats[n.ID] = r.now
-		if n.Status == api.NodeDown {
+		if n.Status != api.NodeReady {
 			r.register(n.ID, n.BootID)
 		}
 		if n.ID == usualNode {
@@ -44,6 +45,7 @@ func (r *Rack) agents() {
 
 func (r *Rack) register(id api.NodeID, boot string) {
 	n := api.Node{ID: id, Name: string(id), BootID: boot, Router: true}
+	n.Attributes = map[string]string{api.AttributeFormat: strconv.Itoa(api.NewestAgentFormat())}
 	if id == usualNode {
 		n.Pool, n.Router = usualPool, false
 	}

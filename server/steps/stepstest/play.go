@@ -39,6 +39,8 @@ const app api.AppName = "shop"
 //	continue                        a user lets the next share begin
 //	promote <name> · cancel · scale <service>=<n> · restart <service> · stop <service> <slot>
 //	down <node> · up <node> · reboot <node> · drain <node> · undrain <node> · elect · delete
+//	unheard <node>                  the leader does not hear it, but other nodes reach it
+//	sick <node>                     its engine hangs
 //	cordon <node> · uncordon <node>
 //	build                           a build is asked for
 //	run <duration>                  time passes
@@ -124,7 +126,13 @@ func (r *Rack) playNode(t *testing.T, cmd string, id api.NodeID) {
 	switch cmd {
 	case "down":
 		r.up[id] = false
+	case "unheard":
+		r.up[id], r.reached[id] = false, true
+	case "sick":
+		hung := api.NodeCondition{Part: api.NodeEngine, Reason: "hung", Message: "it hangs", Effect: api.NodeEffectUnusable}
+		r.apply("node/"+string(id), state.SetConditions{Node: id, Conditions: api.NodeConditions{hung}})
 	case "up":
+		delete(r.reached, id)
 		r.up[id] = true
 	case "reboot":
 		r.up[id] = true
@@ -321,6 +329,9 @@ func (r *Rack) show() {
 		ready := ""
 		if p.Ready {
 			ready = " ready"
+		}
+		if p.Displaced != api.NotDisplaced {
+			ready += " " + p.Displaced.String()
 		}
 		fmt.Fprintf(&r.transcript, "  %s %s%s\n", r.name(p.ID), p.Observed.State, ready)
 	}

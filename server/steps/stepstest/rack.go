@@ -35,6 +35,7 @@ type Rack struct {
 	changes    state.Changes
 	beats      map[api.NodeID]time.Time
 	up         map[api.NodeID]bool
+	reached    map[api.NodeID]bool
 	scripts    map[api.ReleaseID]script
 	names      map[string]string // of releases and deployments: ID → what the transcript calls it
 	releases   map[string]api.ReleaseID
@@ -49,7 +50,7 @@ func New(decide Decide) *Rack {
 		State: state.New(), decide: decide, start: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), ids: api.NewIDs(1),
 		beats: map[api.NodeID]time.Time{}, up: map[api.NodeID]bool{}, scripts: map[api.ReleaseID]script{},
 		names: map[string]string{}, releases: map[string]api.ReleaseID{},
-		counts: map[api.CanaryID]api.CanaryCount{},
+		counts: map[api.CanaryID]api.CanaryCount{}, reached: map[api.NodeID]bool{},
 	}
 	r.now, r.leader = r.start, r.start
 	r.apply("setup", state.ConfigureRack{Rack: state.Rack{Name: "test", Domain: "rack.test"}})
@@ -97,6 +98,7 @@ func (r *Rack) lead() {
 		r.changes = state.Changes{}
 		entries, wake := r.decide(r.State.View(), ch, steps.Input{
 			Now: r.now, IDs: api.NewIDs(r.ids.Uint64()), Leader: r.leader, Heartbeats: r.beats, Canaries: r.counts,
+			Reached: r.reached,
 		})
 		r.due = steps.Sooner(r.due, wake)
 		if ch.All {
@@ -118,6 +120,7 @@ func (r *Rack) writeLine(format string, args ...any) {
 var eventVerbs = map[string]string{
 	"process.assigned": "start", "process.ready": "ready", "process.unready": "unready", "process.retired": "drain",
 	"process.exited": "end", "process.failed": "end", "process.lost": "lost", "process.unhealthy": "unhealthy",
+	"process.moving": "move",
 }
 
 // writeEvent writes an event.

@@ -1,0 +1,47 @@
+package displace
+
+import (
+	"fmt"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+)
+
+// stopSlack is how long after its grace period an unusable node may take to report that a process has stopped.
+const stopSlack = 15 * time.Second
+
+// sick moves the copies of a node that answers, but has a condition. They stay unless a healthy node has room.
+func (p *pass) sick(n *api.Node, c *api.NodeCondition) {
+	reason := fmt.Sprintf("the %s of node %s has a fault: %s", c.Part, n.Name, c.Message)
+	unusable := n.Conditions.With(api.NodeEffectUnusable) != nil
+	var movable, lost []*api.Process
+	for q := range p.v.ProcessesOn(n.ID) {
+		switch {
+		case q.HoldsSlot() && p.v.Movable(q):
+			movable = append(movable, q)
+		case q.HoldsSlot() && unusable && q.Ready: // it still works, and its node might fail to stop it
+		case q.HoldsSlot() && p.mayFailOver(q):
+			p.cmds = append(p.cmds, state.StopProcess{Process: q.ID, Reason: reason})
+		case unusable && p.isStuck(q):
+			lost = append(lost, q)
+		}
+	}
+	type group struct {
+		service api.ServiceKey
+		release api.ReleaseID
+	}
+	for _, copies := range groupBy(movable, func(q *api.Process) group { return group{q.Key(), q.Release} }) {
+		p.displace(p.placeable(copies), reason)
+	}
+	p.lose(n, lost, reason)
+}
+
+// isStuck reports whether a process on an unusable node holds something up, and does no harm if it runs on.
+func (p *pass) isStuck(q *api.Process) bool {
+	if q.Kind == api.KindBuild {
+		return true
+	}
+	spec, ok := p.v.Spec(q.Release, q.Service)
+	return ok && q.Desired == api.DesiredStop && p.v.Movable(q) && p.reached(q.DrainedAt.Add(spec.Grace+stopSlack))
+}

@@ -1,0 +1,93 @@
+package displace
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+	"slipway/server/steps"
+	"slipway/server/steps/liveness"
+)
+
+// Placeable returns those of some copies of one service and release for which a healthy node has room.
+type Placeable func(copies []*api.Process) []*api.Process
+
+// pass is one call of Step.
+type pass struct {
+	v         *state.View
+	in        steps.Input
+	placeable Placeable
+	brake     func() liveness.Brake
+	cmds      []state.Command
+	wake      time.Time
+}
+
+// Step looks at all nodes that are silent or sick, and at all displaced copies.
+func Step(v *state.View, in steps.Input, placeable Placeable) (cmds []state.Command, wake time.Time) {
+	in.Heartbeats = nil // only some passes have them, and all must decide alike
+	p := &pass{v: v, in: in, placeable: placeable}
+	p.brake = sync.OnceValue(func() liveness.Brake { return liveness.NewBrake(v, in) })
+	for n := range v.Nodes() {
+		if n.Outage != nil {
+			p.silent(n)
+		} else if c := n.Conditions.With(api.NodeEffectEvacuate); c != nil {
+			p.sick(n, c)
+		}
+	}
+	for _, copies := range groupBy(slices.Collect(v.Displaced()), (*api.Process).Key) {
+		p.settle(copies)
+	}
+	return p.cmds, p.wake
+}
+
+// reached reports whether a time has come. If not, the step is repeated then.
+func (p *pass) reached(at time.Time) bool {
+	if p.in.Now.Before(at) {
+		p.wake = steps.Sooner(p.wake, at)
+		return false
+	}
+	return true
+}
+
+func (p *pass) displace(copies []*api.Process, reason string) {
+	if len(copies) > 0 {
+		p.cmds = append(p.cmds, state.DisplaceCopies{Processes: ids(copies), Reason: reason})
+	}
+}
+
+func (p *pass) lose(n *api.Node, lost []*api.Process, reason string) {
+	if len(lost) > 0 {
+		p.cmds = append(p.cmds, state.LoseProcesses{Node: n.ID, Since: n.Since, Processes: ids(lost), Reason: reason})
+	}
+}
+
+// mayFailOver reports whether a process is a singleton for whose successor a healthy node has room.
+func (p *pass) mayFailOver(q *api.Process) bool {
+	spec, ok := p.v.Spec(q.Release, q.Service)
+	return ok && spec.Singleton && !spec.Pinned() && !spec.Agent && len(p.placeable([]*api.Process{q})) > 0
+}
+
+func ids(all []*api.Process) []api.ProcessID {
+	out := make([]api.ProcessID, len(all))
+	for i, q := range all {
+		out[i] = q.ID
+	}
+	return out
+}
+
+// groupBy splits processes by a key, in the order in which the keys first occur.
+func groupBy[K comparable](all []*api.Process, key func(*api.Process) K) (groups [][]*api.Process) {
+	index := map[K]int{}
+	for _, q := range all {
+		i, known := index[key(q)]
+		if !known {
+			i = len(groups)
+			index[key(q)] = i
+			groups = append(groups, nil)
+		}
+		groups[i] = append(groups[i], q)
+	}
+	return groups
+}

@@ -1,0 +1,93 @@
+package liveness
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+	"slipway/server/steps"
+)
+
+// cut is when a machine stops answering, and when it is back, in seconds. Zero means never.
+type cut struct{ from, to float64 }
+
+func at(seconds float64) time.Time { return t0.Add(time.Duration(seconds * float64(time.Second))) }
+
+// downs plays five minutes, and returns which nodes were marked as down, and in which second.
+func downs(format uint32, cuts []cut, reached map[api.NodeID]bool) string {
+	st, index := state.New(), uint64(0)
+	apply := func(now time.Time, c state.Command) state.Result {
+		index++
+		return st.Apply(index, state.Entry{At: now, Command: c})
+	}
+	apply(t0, state.RaiseFormat{To: format})
+	in := steps.Input{
+		Leader: t0, Heartbeats: map[api.NodeID]time.Time{}, Unanswered: map[api.NodeID]time.Time{}, Reached: reached,
+	}
+	var out []string
+	for second := 0.0; second < 300; second += 0.25 {
+		in.Now = at(second)
+		for i, c := range cuts {
+			n := api.Node{ID: api.NodeID(fmt.Sprint("n", i+1)), Name: "node", Capacity: api.Amount{CPU: 1, Memory: 1}}
+			switch {
+			case c.from == 0 || second <= c.from || c.to > 0 && second >= c.to:
+				in.Heartbeats[n.ID], in.Unanswered[n.ID] = in.Now, time.Time{}
+				apply(in.Now, state.RegisterNode{Node: n})
+			case second >= c.from+2: // as package dispatch does
+				in.Unanswered[n.ID] = at(c.from)
+			}
+		}
+		cmds, _ := Step(st.View(), in)
+		for _, c := range cmds {
+			if events := apply(in.Now, c).Events; slices.ContainsFunc(events, isDown) {
+				out = append(out, fmt.Sprint(events[0].Object, "@", int(second)))
+			}
+		}
+	}
+	return strings.Join(out, " ")
+}
+
+func isDown(e api.Event) bool { return e.Type == "node.down" }
+
+func TestWhenANodeIsDown(t *testing.T) {
+	for name, c := range map[string]struct {
+		cuts    []cut
+		reached map[api.NodeID]bool
+		want    string
+	}{
+		"one of three":           {cuts: []cut{{from: 50}, {}, {}}, want: "n1@55"},
+		"one of two":             {cuts: []cut{{from: 50}, {}}, want: "n1@55"},
+		"a short cut":            {cuts: []cut{{50, 55}, {}, {}}},
+		"others reach it":        {cuts: []cut{{from: 50}, {}, {}}, reached: map[api.NodeID]bool{"n1": true}},
+		"the only node":          {cuts: []cut{{from: 50}}},
+		"all, one after another": {cuts: []cut{{from: 50}, {from: 51}, {from: 52}}},
+		"two of three":           {cuts: []cut{{from: 50}, {from: 52}, {}}, want: "n1@173 n2@175"},
+		"two of ten":             {cuts: append(make([]cut, 8), cut{from: 50}, cut{from: 52}), want: "n9@55 n10@57"},
+		"a slow cascade":         {cuts: []cut{{from: 50}, {from: 60}, {}}, want: "n1@55 n2@183"},
+		"a second loss, later":   {cuts: []cut{{from: 50}, {from: 150}, {}}, want: "n1@55 n2@155"},
+		"all return in turn":     {cuts: []cut{{50, 200}, {50, 205}, {50, 220}}},
+		"two of three do":        {cuts: []cut{{50, 80}, {50, 90}, {}}},
+		"one of them never does": {cuts: []cut{{50, 80}, {50, 80}, {from: 50}}, want: "n3@110"},
+	} {
+		if got := downs(state.FormatNewest, c.cuts, c.reached); got != c.want {
+			t.Errorf("%s: down are %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+// During an upgrade, a node that is down loses its processes. So the brake matters all the more.
+func TestTheBrakeInAnOlderFormat(t *testing.T) {
+	for want, cuts := range map[string][]cut{
+		"n1@53":         {{from: 50}, {}, {}},
+		"":              {{50, 56}, {50.5, 58}, {51, 58}},
+		"n1@173 n2@173": {{from: 50}, {from: 51}, {}},
+	} {
+		if got := downs(state.FormatOperations, cuts, nil); got != want {
+			t.Errorf("%v: down are %q, want %q", cuts, got, want)
+		}
+	}
+}
