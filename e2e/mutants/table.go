@@ -20,6 +20,9 @@ type Finder struct {
 // The simulator with all faults: for a rack, and for a database with standbys.
 var storm, ledger = scenario("TestFaults"), scenario("TestStandbys")
 
+// The simulator as visitors see it, and the test of when a silent node is down.
+var promises, nodeDown = scenario("TestPromises"), Finder{"./server/steps/liveness", "TestWhenANodeIsDown"}
+
 // rules is the file that says which operations run beside each other, and aRule where it looks one up.
 const rules, aRule = "raftstore/state/operation_rules.go", "return rules[kind]"
 
@@ -92,8 +95,26 @@ var Mutants = []Mutant{
 		Finder{"./raftstore/state", "TestReplicasStayEqual"}},
 	{"write to the tables of a view", "raftstore/state/process_slots.go", "\tif t.tx != c.tx {\n\t\tt = &tally{",
 		"\tif t.tx == 0 {\n\t\tt = &tally{", Finder{"./raftstore/state", "TestReplicasStayEqual"}},
-	{"a lost node keeps its processes", "raftstore/state/node.go", "\tif n.Status == api.NodeDown {\n\t\tc.lose(",
-		"\tif n.Status == api.NodeDown && len(n.Labels) > 9 {\n\t\tc.lose(", scenario("TestNodeLossMovesCopies")},
+
+	// Silent and sick nodes.
+	{"the copies of a dead node are never given up", "server/steps/displace/silent.go",
+		"return down || p.overdue(n) || p.silentFor(n, liveness.HoldMax)", "return false",
+		scenario("TestNodeLossMovesCopies")},
+	{"a node that is down loses its copies", "raftstore/state/node_outage.go",
+		"c.setDisplaced(p, api.DisplacedStranded)", "c.loseProcess(p.ID, reason)", promises},
+	{"a node is down although others reach it", "server/steps/liveness/step.go", "if p.in.Reached[n.ID] || !p.reached(",
+		"if !p.reached(", nodeDown},
+	{"the brake overlooks nodes that are almost overdue", "server/steps/liveness/brake.go",
+		"case in.Heartbeats != nil && quiet(n, in):", "case in.Heartbeats == nil && quiet(n, in):", nodeDown},
+	{"no brake in a rack of three", "server/steps/liveness/brake.go", "return silent >= holdFrom &&",
+		"return silent > holdFrom &&", nodeDown},
+	{"a leader counts its own pause", "server/steps/steps.go", "return Later(in.Leader, in.Resumed)", "return in.Leader",
+		Finder{"./server/steps/liveness", "TestStep"}},
+	{"a successor starts before the lease has ended", "server/steps/displace/silent.go",
+		"return p.silentFor(n, lease.Wait)", "return p.silentFor(n, lease.Wait/2)", promises},
+	{"a displaced copy stops before its successor is ready", "server/steps/displace/settle.go",
+		"if q.HoldsSlot() && q.Ready && !p.v.Silent(q) {", "if q.HoldsSlot() && !p.v.Silent(q) {", promises},
+	{"spread does not heal", "server/spread.go", "} else if calm {", "} else if calm && nodes > 9 {", promises},
 
 	// The scheduler.
 	{"ignore reserved resources", "scheduler/cluster.go", "classOf(n), n.Available(), statusOf(n)",

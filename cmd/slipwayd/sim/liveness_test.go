@@ -30,11 +30,12 @@ type idleRack struct {
 func newIdleRack(t *testing.T, nodes int, began time.Time) *idleRack {
 	q := &idleRack{rand: api.NewIDs(1), heard: map[api.NodeID]time.Time{}}
 	s := state.New()
+	s.Apply(1, state.Entry{At: began, Command: state.RaiseFormat{To: state.FormatNewest}})
 	for i := range nodes {
 		id := api.NodeID(fmt.Sprintf("n%d", i))
 		q.ids = append(q.ids, id)
 		node := api.Node{ID: id, Name: string(id), Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}
-		if r := s.Apply(uint64(i+1), state.Entry{At: began, Command: state.RegisterNode{Node: node}}); r.Err != nil {
+		if r := s.Apply(uint64(i+2), state.Entry{At: began, Command: state.RegisterNode{Node: node}}); r.Err != nil {
 			t.Fatal(r.Err)
 		}
 	}
@@ -98,7 +99,7 @@ func (q *idleRack) answers(began, end time.Time) (out []arrival) {
 // lost reports whether a question or its answer is lost.
 func (q *idleRack) lost() bool { return q.rand.Uint64()%1000 < 2*linesLose }
 
-// watch runs liveness.Step as a leader does, and returns which nodes it marked as down, and when. The leader pauses as
+// watch runs liveness.Step as a leader does, and returns which nodes it marked as unreachable, and when. The leader pauses as
 // well, and decides right after a pause, before it sees the answers that arrived meanwhile.
 func (q *idleRack) watch(began, end time.Time, signs []arrival) map[api.NodeID]time.Time {
 	down := map[api.NodeID]time.Time{}
@@ -107,7 +108,7 @@ func (q *idleRack) watch(began, end time.Time, signs []arrival) map[api.NodeID]t
 		in := steps.Input{Now: now, Leader: began, Heartbeats: q.heard, Unanswered: q.heard}
 		cmds, wake := liveness.Step(q.view, in)
 		for _, c := range cmds {
-			if id := c.(state.SetNodeStatus).Node; down[id].IsZero() {
+			if id := c.(state.MarkSilent).Node; down[id].IsZero() {
 				down[id] = now
 			}
 		}
@@ -127,8 +128,8 @@ func (q *idleRack) watch(began, end time.Time, signs []arrival) map[api.NodeID]t
 	return down
 }
 
-// falsePositives returns how many nodes are marked as down in an hour although they run. It also checks that a node
-// which stops is marked as down within 5 seconds.
+// falsePositives returns how many nodes are marked as unreachable in an hour although they run. It also checks that a node
+// which stops is marked as unreachable within 5 seconds.
 func falsePositives(t *testing.T, nodes int) int {
 	t.Helper()
 	began := time.Unix(1_000_000, 0)
@@ -137,7 +138,7 @@ func falsePositives(t *testing.T, nodes int) int {
 	signs := slices.DeleteFunc(q.answers(began, end), func(s arrival) bool { return s.node == "n0" && s.at.After(died) })
 	down := q.watch(began, end, signs)
 	if took := down["n0"].Sub(died); took <= 0 || took > 5*time.Second {
-		t.Errorf("a node that died was given up after %s, want within 5 s", took)
+		t.Errorf("a node that died was noticed after %s, want within 5 s", took)
 	}
 	delete(down, "n0")
 	return len(down)

@@ -1,6 +1,11 @@
 package sim
 
-import "time"
+import (
+	"slices"
+	"time"
+
+	"slipway/api"
+)
 
 // network carries messages between servers and nodes. The run sets its faults.
 type network struct {
@@ -50,7 +55,7 @@ func (w *World) send(from, to string, deliver func()) {
 		}
 		w.after(d, func() {
 			if !w.net.cut[[2]string{from, to}] {
-				deliver()
+				w.whenAwake(to, deliver)
 			}
 		})
 	}
@@ -61,3 +66,43 @@ func (w *World) chance(permille int) bool { return permille > 0 && w.pick(1000) 
 
 // pick returns a number from 0 to n-1.
 func (w *World) pick(n int) int { return int(w.rand.Uint64() % uint64(n)) }
+
+// linked reports whether packets pass between two ends in both directions.
+func (w *World) linked(a, b string) bool {
+	return !w.net.cut[[2]string{a, b}] && !w.net.cut[[2]string{b, a}]
+}
+
+// awake reports whether the machine of a node has power and is not paused.
+func (w *World) awake(n *node) bool { return n.up && !w.paused[string(n.id)].After(w.Now) }
+
+// reaches reports whether one node gets answers from another.
+func (w *World) reaches(from, to *node) bool {
+	return w.awake(from) && w.awake(to) && w.linked(string(from.id), string(to.id))
+}
+
+// reached returns the silent nodes for which another node vouches to a leader.
+func (w *World) reached(s *Server) (reached map[api.NodeID]bool) {
+	v := s.state.View()
+	for silent := range v.Nodes() {
+		vouches := func(n *node) bool {
+			known, ok := v.Node(n.id)
+			return ok && known.Status == api.NodeReady && w.linked(string(n.id), s.name) && w.reaches(n, w.byID[silent.ID])
+		}
+		if silent.Outage != nil && w.byID[silent.ID] != nil && slices.ContainsFunc(w.nodes, vouches) {
+			if reached == nil {
+				reached = map[api.NodeID]bool{}
+			}
+			reached[silent.ID] = true
+		}
+	}
+	return reached
+}
+
+// whenAwake does something on a machine now, or at the end of its pause.
+func (w *World) whenAwake(end string, do func()) {
+	if until := w.paused[end]; until.After(w.Now) {
+		w.at(until, do)
+		return
+	}
+	do()
+}

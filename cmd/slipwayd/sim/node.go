@@ -9,6 +9,7 @@ import (
 
 	"slipway/agent"
 	"slipway/api"
+	"slipway/internal/lease"
 	"slipway/raftstore/state"
 )
 
@@ -23,7 +24,10 @@ type node struct {
 	up          bool
 	incarnation int // changes when the agent restarts or the machine goes away
 	skew        time.Duration
-	full        bool // the disk is full: nothing can be pulled or created
+	full        bool        // the disk is full: nothing can be pulled or created
+	hung        bool        // the engine starts nothing
+	renewed     time.Time   // when it last asked for a lease that it got
+	view        *state.View // from which it has its names
 	procs       map[api.ProcessID]*proc
 	images      map[api.ReleaseID]bool
 	table       map[api.ProcessID]bool // targets that the router serves
@@ -39,6 +43,7 @@ type node struct {
 	ackDue     bool
 	seen       uint64 // index of the newest view that was pushed
 	pushDue    bool
+	missed     bool // a view has not arrived, and TCP sends it again
 	beating    bool
 }
 
@@ -50,6 +55,7 @@ type proc struct {
 	sent   api.ProcessStatus // the last status that was queued
 	// generation is that of its volumes.
 	generation int32
+	leased     bool
 }
 
 // now is the node's clock.
@@ -60,7 +66,7 @@ func (n *node) later(d time.Duration, do func()) {
 	epoch := n.incarnation
 	n.w.after(d, func() {
 		if n.up && n.incarnation == epoch {
-			do()
+			n.w.whenAwake(string(n.id), do)
 		}
 	})
 }
@@ -128,7 +134,8 @@ func (n *node) beat() {
 	}
 	n.beating = true
 	n.later(heartbeat, func() { n.beating = false; n.beat() })
-	s := n.server
+	n.enforceLease()
+	s, sent := n.server, n.w.Now
 	if s == nil || !s.up || s.role != leader {
 		n.connect(n.w.Leader())
 		return
@@ -138,13 +145,18 @@ func (n *node) beat() {
 			return
 		}
 		s.heartbeats[n.id] = s.now()
-		if v, ok := s.state.View().Node(n.id); ok && v.Status == api.NodeDown {
+		if v, ok := s.state.View().Node(n.id); ok && v.Status != api.NodeReady {
 			session := n.session
 			n.w.send(s.name, string(n.id), func() {
 				if n.up && n.session == session {
 					n.connect(s)
 				}
 			})
+		} else if n.w.linked(s.name, string(n.id)) {
+			n.renewed = laterOf(n.renewed, sent)
+		}
+		if n.missed {
+			n.pull(s)
 		}
 	})
 }
@@ -245,9 +257,14 @@ func (n *node) pushed(s *Server) {
 // of its last boot. The real leader holds such a view back, see hasOtherBoot in package dispatch.
 func (n *node) pull(s *Server) {
 	session, attached, v := n.session, n.registered, s.state.View()
+	if known, ok := v.Node(n.id); ok && known.Status != api.NodeReady {
+		return // its session has ended
+	}
+	n.missed = true
 	n.w.send(s.name, string(n.id), func() {
 		if n.up && n.session == session && attached && v.Index() >= n.seen {
-			n.seen = v.Index()
+			n.seen, n.view = v.Index(), v
+			n.missed = false
 			n.sync(v)
 		}
 	})
@@ -265,6 +282,7 @@ func (n *node) sync(v *state.View) {
 		}
 		mine.a = api.Assignment{Process: p.ID, App: p.App, Service: p.Service, Kind: p.Kind, Slot: p.Slot, Release: p.Release,
 			Desired: p.Desired, Ask: p.Ask, Run: p.Run}
+		mine.a.Exclusive, mine.leased = v.Exclusive(p), v.NeedsLease(p)
 		if spec, ok := v.Spec(p.Release, p.Service); ok {
 			mine.a.Spec = *spec
 		} else if j, ok := v.Job(p.Job()); ok {
@@ -348,7 +366,8 @@ func (n *node) begin(p *proc, act agent.Action) {
 		n.w.checkDrained(p)
 	}
 	b := n.w.behaviour(&p.a)
-	if act == agent.ActCreate && n.sharesData(p) {
+	unleased := p.leased && n.w.Now.Sub(n.renewed) >= lease.Duration
+	if act == agent.ActCreate && (n.sharesData(p) || n.hung) || act == agent.ActStart && unleased {
 		p.acting = agent.ActNone
 		id := p.a.Process
 		n.later(100*time.Millisecond, func() { n.stepAgain(id) }) // as the real engine does
@@ -402,6 +421,7 @@ func (n *node) done(p *proc, act agent.Action, b Behaviour) {
 	case agent.ActStart:
 		p.l.Task, p.l.Status.Started = true, n.now()
 		n.w.checkData(n, p)
+		n.w.checkExclusive(p)
 		if p.a.Kind == api.KindTask {
 			n.countStart(p.a.Run)
 		}

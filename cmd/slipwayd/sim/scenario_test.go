@@ -96,7 +96,7 @@ func TestCopiesKeepTheirVolumes(t *testing.T) {
 	homes := func() map[int]api.NodeID {
 		out := map[int]api.NodeID{}
 		for p := range w.State.View().LiveOf(key) {
-			if p.Kind == api.KindTimer {
+			if p.Kind == api.KindTimer || p.Stranded() {
 				continue
 			}
 			if out[p.Slot] != "" {

@@ -48,6 +48,8 @@ type Server struct {
 	due         time.Time // by its clock
 	dueEvent    time.Time
 	heartbeats  map[api.NodeID]time.Time
+	unanswered  map[api.NodeID]time.Time // as in steps.Input
+	resumed     time.Time
 	waiting     map[uint64]func([]state.Result) // proposals, by index
 	batched     []batchedRequest
 	histories   *autoscale.Histories // of the load
@@ -61,7 +63,7 @@ func (s *Server) later(d time.Duration, do func()) {
 	life := s.incarnation
 	s.w.after(d, func() {
 		if s.up && s.incarnation == life {
-			do()
+			s.w.whenAwake(s.name, do)
 		}
 	})
 }
@@ -192,6 +194,7 @@ func (s *Server) beginLeading() {
 
 func (s *Server) stopLeading() {
 	s.since, s.barrier, s.decider, s.heartbeats, s.waiting = time.Time{}, 0, nil, nil, nil
+	s.unanswered = nil
 	s.changes, s.due, s.passing, s.batched = state.Changes{}, time.Time{}, false, nil
 }
 
@@ -240,7 +243,7 @@ func (s *Server) planPass() {
 // pass is one pass of the leader: the real decisions, from its own replica.
 func (s *Server) pass() {
 	s.passing = false
-	if s.role != leader || s.since.IsZero() {
+	if s.role != leader || s.since.IsZero() || s.w.passive {
 		return
 	}
 	ch := s.changes
@@ -249,7 +252,7 @@ func (s *Server) pass() {
 	}
 	s.changes = state.Changes{}
 	in := steps.Input{Now: s.now(), IDs: api.NewIDs(s.w.rand.Uint64()), Leader: s.since,
-		Heartbeats: maps.Clone(s.heartbeats)}
+		Heartbeats: maps.Clone(s.heartbeats), Unanswered: s.unanswered, Reached: s.w.reached(s), Resumed: s.resumed}
 	v := s.state.View()
 	entries, wake := s.decider.Decide(v, ch, in)
 	for _, e := range entries {

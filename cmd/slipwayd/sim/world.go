@@ -41,6 +41,8 @@ type World struct {
 	broken   []string
 	minimum  map[api.ServiceKey]int // ready copies that decisions must not go below
 	faulty   bool                   // faults may cause fewer now
+	passive  bool                   // the rack does not react to anything, for comparison
+	paused   map[string]time.Time   // until when machines are paused
 	series   *Series
 	table    map[api.ProcessID]bool // targets of the newest table that a node applied
 	tableOf  uint64                 // its version
@@ -192,7 +194,7 @@ func (w *World) leaderReady(s *Server) {
 
 // push notifies the nodes that a change concerns, as the dispatcher of a leader does.
 func (w *World) push(s *Server, ch state.Changes) {
-	if len(ch.Routes) > 0 {
+	if len(ch.Routes) > 0 || len(ch.Endpoints) > 0 && len(w.nodes) <= 20 { // only small racks have visitors
 		for _, n := range w.nodes {
 			n.pushed(s)
 		}
