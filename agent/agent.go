@@ -94,6 +94,8 @@ type Config struct {
 	Paths func() *api.Paths
 	// Unreached returns the subnets of those nodes. It may be nil.
 	Unreached func() []netip.Prefix
+	// Reaches reports, without waiting, whether a node that the leader does not hear answers this one. It may be nil.
+	Reaches func(api.NodeID) bool
 	// Attaching is called before the first session; may be nil.
 	Attaching func()
 	// Collect receives all processes that the node knows, at start and every collectEvery, and removes what belongs to
@@ -129,6 +131,7 @@ type Agent struct {
 	tables       chan []byte                      // newest route table; capacity 1
 	names        chan map[string][]netip.AddrPort // newest addresses for DNS; capacity 1
 	peers        chan []*pb.Peer                  // newest other nodes; capacity 1
+	silent       chan []api.NodeID                // newest nodes to vouch for; capacity 1
 	moved        chan struct{}                    // capacity 1: the heartbeat has news
 	routerStale  chan struct{}                    // capacity 1: the router serves an older table than it was given
 	pathsChanged chan struct{}                    // capacity 1: other nodes may be out of reach
@@ -157,6 +160,7 @@ type Agent struct {
 	disk           *api.Disk
 	writing        time.Time             // since when a write of tryDisk has not ended
 	oversized      []api.OversizedVolume // nil until the volumes were measured
+	reaches        []api.NodeID          // the silent nodes that answer this one
 	toldVersion    uint64                // version of the last table from the servers
 	appliedVersion uint64                // version of the last table given to the router
 	appliedEmpty   bool                  // that table has no routes
@@ -200,6 +204,7 @@ func New(cfg Config) (*Agent, error) {
 		reports: newReports(), tables: make(chan []byte, 1), names: make(chan map[string][]netip.AddrPort, 1),
 		peers: make(chan []*pb.Peer, 1), moved: make(chan struct{}, 1), routerStale: make(chan struct{}, 1),
 		sets: make(chan api.AssignmentSet, 1), built: make(chan newImage, 8), certified: map[api.AppName]certified{},
+		silent:      make(chan []api.NodeID, 1),
 		announced:   make(chan *pb.Upcoming, 8),
 		supervisors: map[api.ProcessID]*supervisor{}, assigned: map[api.ProcessID]api.Assignment{},
 		states: map[api.ProcessID]api.ProcessStatus{}, metrics: newMetrics(),
@@ -256,6 +261,9 @@ func (a *Agent) Run(ctx context.Context) error {
 	}
 	if a.cfg.Peers != nil {
 		wg.Go(func() { a.connect(ctx) })
+	}
+	if a.cfg.Reaches != nil {
+		wg.Go(func() { a.vouch(ctx) })
 	}
 	if a.cfg.Ingress != nil {
 		wg.Go(func() { a.publish(ctx) })

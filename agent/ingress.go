@@ -37,6 +37,9 @@ func (a *Agent) heartbeat() api.Heartbeat {
 	if a.cfg.Paths != nil {
 		beat.Paths = a.cfg.Paths()
 	}
+	if len(a.reaches) > 0 {
+		beat.Reaches = new(a.reaches)
+	}
 	if a.disk != nil {
 		beat.Disk, beat.VolumesPending = new(*a.disk), a.oversized == nil
 		beat.Disk.Oversized = a.oversized

@@ -201,6 +201,7 @@ func (w *worker) receive(ctx context.Context, stream pb.Agents_AttachClient, age
 				return err
 			}
 			keepNewest(w.agent.peers, peers)
+			keepNewest(w.agent.silent, witnessed(w.agent.id, peers))
 		case *pb.ServerMessage_Isolation:
 			if err := w.isolate(ctx, k.Isolation); err != nil {
 				return err
