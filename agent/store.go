@@ -130,6 +130,13 @@ func StoredNode(dir string) (id api.NodeID, proof string, err error) {
 
 // cluster returns the ID of the rack that the node belongs to. If none is stored, it stores and returns id.
 func (s *store) cluster(id string) (known string, err error) {
+	err = s.db.View(func(tx *bbolt.Tx) error { // a node whose disk takes no writes must still get a session
+		known = string(tx.Bucket(bucketNode).Get([]byte("cluster")))
+		return nil
+	})
+	if err == nil && known != "" {
+		return known, nil
+	}
 	err = s.db.Update(func(tx *bbolt.Tx) error {
 		b := tx.Bucket(bucketNode)
 		if v := b.Get([]byte("cluster")); v != nil {

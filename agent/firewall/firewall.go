@@ -19,6 +19,7 @@ import (
 	"slipway/api"
 	"slipway/internal/durable"
 	"slipway/internal/isolation"
+	"slipway/internal/writebehind"
 )
 
 const (
@@ -68,7 +69,8 @@ type Firewall struct {
 	// saved.
 	table    isolation.Table
 	contents contents
-	saved    []byte
+	saved    []byte // only the writes in disk use it
+	disk     writebehind.Queue
 	unsaved  error // why the file, and so the router, does not have table; nil if it has
 	ledger   ledger
 }
@@ -154,6 +156,9 @@ func (f *Firewall) Add(ctx context.Context, id api.ProcessID, p Process) error {
 	defer limit.Stop()
 	for {
 		changed, err := f.add(ctx, id, p)
+		if errors.Is(err, writebehind.ErrPending) {
+			return f.disk.Flush(ctx)
+		}
 		if changed == nil {
 			return err
 		}
@@ -234,16 +239,19 @@ func (f *Firewall) enforce(ctx context.Context) error {
 }
 
 // save writes the table to its file. A failure keeps new processes from starting while anything is closed, but the
-// agent goes on: on a full disk, it must still stop processes and make room.
+// agent goes on: on a full disk it must still stop processes, and on one that hangs it must still take route tables.
 func (f *Firewall) save() {
 	doc, err := json.Marshal(f.table)
-	if err == nil && !slices.Equal(doc, f.saved) {
-		err = durable.WriteFile(TableFile(f.cfg.Dir), doc)
-	}
-	f.unsaved = err
-	if err == nil {
+	f.unsaved = f.disk.Do("table", func() error {
+		if err != nil || slices.Equal(doc, f.saved) {
+			return err
+		}
+		if err := durable.WriteFile(TableFile(f.cfg.Dir), doc); err != nil {
+			return err
+		}
 		f.saved = doc
-	}
+		return nil
+	})
 }
 
 // write changes the elements that differ. It replaces the tables only if that is not possible.
@@ -311,6 +319,8 @@ func (f *Firewall) repair(ctx context.Context) error {
 
 // Close releases the socket of the firewall. The rules stay.
 func (f *Firewall) Close() {
+	f.disk.Finish()
+	f.ledger.disk.Finish()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.kernel.close()
@@ -324,9 +334,12 @@ func (f *Firewall) Report(ctx context.Context) (isolation.Report, error) {
 	if err := f.repair(ctx); err != nil {
 		return isolation.Report{}, err
 	}
+	if err := f.disk.Flush(ctx); err != nil {
+		return isolation.Report{}, err
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.unsaved != nil {
+	if f.unsaved != nil && !errors.Is(f.unsaved, writebehind.ErrPending) {
 		return isolation.Report{}, f.unsaved
 	}
 	if err := f.collect(ctx); err != nil && f.table.Policy.Guards() && !errors.Is(err, context.DeadlineExceeded) {

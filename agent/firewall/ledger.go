@@ -18,6 +18,7 @@ import (
 	"slipway/api"
 	"slipway/internal/durable"
 	"slipway/internal/isolation"
+	"slipway/internal/writebehind"
 )
 
 const (
@@ -30,6 +31,7 @@ const (
 // ledger has the calls between the services of different apps.
 type ledger struct {
 	file  string
+	disk  writebehind.Queue
 	calls map[[2]api.ServiceKey]*api.Call
 	// counted is what the kernel had counted when it was last asked.
 	counted map[flow]uint64
@@ -81,7 +83,11 @@ func (l *ledger) save() error {
 	if err != nil {
 		return err
 	}
-	return durable.WriteFile(l.file, doc)
+	err = l.disk.Do(l.file, func() error { return durable.WriteFile(l.file, doc) })
+	if errors.Is(err, writebehind.ErrPending) {
+		return nil
+	}
+	return err
 }
 
 // list returns the calls, the newest first.

@@ -17,6 +17,7 @@ import (
 	_ "slipway/cmd/slipwayd/buffers" // for gRPC
 	"slipway/cmd/slipwayd/check"
 	"slipway/cmd/slipwayd/upload"
+	"slipway/internal/writebehind"
 )
 
 // version is set by the linker.
@@ -81,7 +82,7 @@ func rootCommand() *cobra.Command {
 	return root
 }
 
-// newLogger logs to a file, or to stderr when path is empty.
+// newLogger logs to a file, or to stderr when path is empty. A disk that hangs does not hold up the callers.
 func newLogger(path string, debug bool) (*slog.Logger, error) {
 	out := io.Writer(os.Stderr)
 	if path != "" {
@@ -95,5 +96,5 @@ func newLogger(path string, debug bool) (*slog.Logger, error) {
 	if debug {
 		level = slog.LevelDebug
 	}
-	return slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: level})), nil
+	return slog.New(slog.NewTextHandler(&writebehind.Log{To: out}, &slog.HandlerOptions{Level: level})), nil
 }

@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,6 +21,7 @@ import (
 
 	"slipway/api"
 	"slipway/internal/durable"
+	"slipway/internal/writebehind"
 )
 
 const (
@@ -51,10 +53,13 @@ type Directory struct {
 	path string
 	log  *slog.Logger
 	set  atomic.Pointer[set]
+	disk writebehind.Queue
 
 	mu sync.Mutex
 
 	files map[string]file // by name, with an underscore for the star of a wildcard
+	// unsaved has the changes that are in use but not on the disk, by name. Reload leaves these names alone.
+	unsaved map[string]*[]byte
 	// chosen has the file that an app wants for a host.
 	chosen   map[string]string
 	sessions *tls.Config // see ShareSessions
@@ -69,7 +74,7 @@ type file struct {
 
 // Open reads the certificates in a directory, which need not exist yet. If path is "", there are none.
 func Open(path string, log *slog.Logger) *Directory {
-	d := &Directory{path: path, log: log, files: make(map[string]file)}
+	d := &Directory{path: path, log: log, files: make(map[string]file), unsaved: make(map[string]*[]byte)}
 	d.set.Store(&set{})
 	d.Reload()
 	return d
@@ -82,6 +87,9 @@ func (d *Directory) Reload() {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	for name := range d.unsaved { // the disk may work again
+		d.disk.Go(name, func() error { return d.save(name) })
+	}
 	entries, err := os.ReadDir(d.path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		d.log.Warn("certificate directory could not be read", "dir", d.path, "err", err)
@@ -92,14 +100,14 @@ func (d *Directory) Reload() {
 	for _, e := range entries {
 		name, ok := strings.CutSuffix(e.Name(), ".pem")
 		info, err := e.Info()
-		if !ok || name == "" || err != nil || !info.Mode().IsRegular() {
+		if !ok || name == "" || err != nil || !info.Mode().IsRegular() || d.unsaved[name] != nil {
 			continue
 		}
 		seen[name] = true
 		changed = d.readLocked(name, info) || changed
 	}
 	for name := range d.files {
-		if !seen[name] {
+		if !seen[name] && d.unsaved[name] == nil {
 			delete(d.files, name)
 			changed = true
 		}
@@ -130,7 +138,7 @@ func (d *Directory) readLocked(name string, info fs.FileInfo) (changed bool) {
 	return true
 }
 
-// Put writes a certificate to the directory and starts to use it.
+// Put starts to use a certificate, and writes it to the directory. It stays in use even if that fails.
 func (d *Directory) Put(name string, pem []byte) error {
 	base, err := d.file(name)
 	if err != nil {
@@ -140,40 +148,69 @@ func (d *Directory) Put(name string, pem []byte) error {
 	if err != nil {
 		return api.Errorf(api.CodeInvalid, "certificate %q: %w", name, err)
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	path := filepath.Join(d.path, base+".pem")
-	known := d.files[base].cert != nil || d.files[base].tickets != nil
-	if old, err := os.ReadFile(path); err == nil && bytes.Equal(old, pem) && known {
-		return nil
-	}
-	if err := os.MkdirAll(d.path, 0o700); err != nil {
-		return err
-	}
-	if err := durable.WriteFile(path, pem); err != nil {
-		return err
-	}
-	info, err := os.Stat(path)
-	if err != nil {
-		return err
-	}
-	d.files[base] = file{info.ModTime(), info.Size(), c}
-	d.useLocked()
-	return nil
+	return d.change(base, pem, c)
 }
 
-// Remove deletes a certificate from the directory and stops using it.
+// Remove stops using a certificate, and deletes it from the directory.
 func (d *Directory) Remove(name string) error {
 	base, err := d.file(name)
 	if err != nil {
 		return err
 	}
-	if err := os.Remove(filepath.Join(d.path, base+".pem")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	return d.change(base, nil, content{})
+}
+
+// change replaces a certificate, or removes it if pem is nil. It does not wait for a disk that hangs.
+func (d *Directory) change(name string, pem []byte, c content) error {
+	d.mu.Lock()
+	d.files[name] = file{content: c}
+	if pem == nil {
+		delete(d.files, name)
+	}
+	d.unsaved[name] = &pem
+	d.useLocked()
+	d.mu.Unlock()
+	if err := d.disk.Do(name, func() error { return d.save(name) }); !errors.Is(err, writebehind.ErrPending) {
 		return err
 	}
-	d.Reload()
 	return nil
 }
+
+// save brings one file up to date.
+func (d *Directory) save(name string) error {
+	d.mu.Lock()
+	pem := d.unsaved[name]
+	d.mu.Unlock()
+	if pem == nil {
+		return nil
+	}
+	if err := write(filepath.Join(d.path, name+".pem"), *pem); err != nil {
+		return err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.unsaved[name] == pem {
+		delete(d.unsaved, name)
+	}
+	return nil
+}
+
+// write replaces a file, or removes it if pem is nil.
+func write(path string, pem []byte) error {
+	if pem == nil {
+		return os.RemoveAll(path)
+	}
+	if old, err := os.ReadFile(path); err == nil && bytes.Equal(old, pem) {
+		return nil
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	return durable.WriteFile(path, pem)
+}
+
+// Finish gives the disk a few seconds for the changes that it does not have yet.
+func (d *Directory) Finish() { d.disk.Finish() }
 
 // Keep deletes the certificates of earlier route tables that are not in this one, and uses those that apps want.
 func (d *Directory) Keep(t api.RouteTable) {
@@ -181,24 +218,21 @@ func (d *Directory) Keep(t api.RouteTable) {
 	for _, c := range t.Certificates {
 		listed[Name(c.ID)] = true
 	}
-	removed, chosen := false, choices(t.Routes)
+	chosen := choices(t.Routes)
 	d.mu.Lock()
 	if !maps.Equal(chosen, d.chosen) {
 		d.chosen = chosen
 		d.useLocked()
 	}
-	for name := range d.files {
+	names := slices.Collect(maps.Keys(d.files))
+	d.mu.Unlock()
+	for _, name := range names {
 		if !strings.HasPrefix(name, outsidePrefix) || listed[name] {
 			continue
 		}
-		removed = true
-		if err := os.Remove(filepath.Join(d.path, name+".pem")); err != nil {
+		if err := d.change(name, nil, content{}); err != nil {
 			d.log.Warn("old certificate could not be removed", "file", name+".pem", "err", err)
 		}
-	}
-	d.mu.Unlock()
-	if removed {
-		d.Reload()
 	}
 }
 

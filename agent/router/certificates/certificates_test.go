@@ -57,6 +57,7 @@ func TestWhichCertificateClientsGet(t *testing.T) {
 		"the one that expires last":        {{other, exact, -hour, 2 * hour}, {trusted, exact, -hour, hour}},
 	} {
 		d := Open(filepath.Join(t.TempDir(), "certs"), slog.New(slog.DiscardHandler))
+		t.Cleanup(d.Finish)
 		for i, o := range offers {
 			if err := d.Put(o.name, certificate(t, int64(i+1), o.host, o.from, o.until)); err != nil {
 				t.Fatal(err)
@@ -83,6 +84,7 @@ func TestTheTableDecidesWhichCertificatesStay(t *testing.T) {
 		}
 	}
 	d.Keep(api.RouteTable{Certificates: []api.CertificateVersion{{ID: "*.shop.test", Version: 4}, {ID: "not here yet", Version: 5}}})
+	d.Finish()
 	again := Open(dir, slog.New(slog.DiscardHandler))
 	for what, d := range map[string]*Directory{"at once": d, "after a restart": again} {
 		for host, stays := range map[string]bool{"rack.test": true, "a.test": true, "b.test": true, "c.test": false} {
@@ -99,6 +101,7 @@ func TestTheTableDecidesWhichCertificatesStay(t *testing.T) {
 // TestAppChoosesItsCertificate: the routers use the one that the manifest names, as long as it is valid.
 func TestAppChoosesItsCertificate(t *testing.T) {
 	d := Open(filepath.Join(t.TempDir(), "certs"), slog.New(slog.DiscardHandler))
+	t.Cleanup(d.Finish)
 	for id, c := range map[string]struct {
 		serial int64
 		host   string
@@ -120,4 +123,28 @@ func TestAppChoosesItsCertificate(t *testing.T) {
 			t.Errorf("the manifest names %q: certificate %d, want %d", id, got, want)
 		}
 	}
+}
+
+func TestCertificatesDoNotWaitForTheDisk(t *testing.T) {
+	dir := t.TempDir()
+	d := Open(dir, slog.New(slog.DiscardHandler))
+	put := func(host string) {
+		if err := d.Put(Name(host), certificate(t, 1, host, -time.Hour, time.Hour)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect := func(when string, d *Directory) {
+		if d.Reload(); d.Find("old.test") != nil || d.Find("new.test") == nil {
+			t.Errorf("%s: the new certificate has not replaced the old one", when)
+		}
+	}
+	put("old.test")
+	thaw := make(chan struct{})
+	d.disk.Go("frozen", func() error { <-thaw; return nil })
+	put("new.test")
+	d.Keep(api.RouteTable{Certificates: []api.CertificateVersion{{ID: "new.test"}}})
+	expect("while the disk hangs", d)
+	close(thaw)
+	d.Finish()
+	expect("after a restart", Open(dir, slog.New(slog.DiscardHandler)))
 }
