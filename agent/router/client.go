@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"slipway/agent/router/peers"
 	"slipway/api"
 	"slipway/internal/isolation"
 )
@@ -34,8 +35,8 @@ func Dial(socket string) *Client {
 	}}}
 }
 
-// watchWait limits one long poll of Watch.
-const watchWait = 30 * time.Second
+// watchWait limits one long poll of Watch. callMax is how long the router may take to answer, beyond such a wait.
+const watchWait, callMax = 30 * time.Second, 10 * time.Second
 
 // Apply makes a table the current one. When it returns without an error, every new request uses the table. If the
 // table is older than the current one, the error is api.CodeConflict.
@@ -61,12 +62,23 @@ func (c *Client) Status(ctx context.Context) (api.RouterStatus, error) {
 func (c *Client) Watch(ctx context.Context, fn func(api.RouterStatus)) error {
 	for path := "/status"; ; {
 		var rep report
-		if err := c.call(ctx, http.MethodGet, path, nil, &rep); err != nil {
+		if err := c.callWithin(ctx, watchWait+callMax, http.MethodGet, path, nil, &rep); err != nil {
 			return err
 		}
 		fn(rep.Status)
 		path = "/status?after=" + strconv.FormatUint(rep.Revision, 10) + "&wait=" + watchWait.String()
 	}
+}
+
+// Peers returns the router's verdict about the other nodes when its revision is not after, or after a few seconds.
+// newest is the version of the servers' newest table; nil if the caller has no session with them.
+func (c *Client) Peers(ctx context.Context, after uint64, newest *uint64) (v peers.Verdict, err error) {
+	path := "/peers?after=" + strconv.FormatUint(after, 10)
+	if newest != nil {
+		path += "&newest=" + strconv.FormatUint(*newest, 10)
+	}
+	err = c.call(ctx, http.MethodPost, path, nil, &v)
+	return v, err
 }
 
 // SetCertificate stores the certificate for a host, "*.example.com", or "default": the chain and its key as PEM. When
@@ -94,6 +106,14 @@ func (c *Client) Metrics(ctx context.Context) ([]byte, error) {
 }
 
 func (c *Client) call(ctx context.Context, method, path string, body []byte, answer any) error {
+	return c.callWithin(ctx, callMax, method, path, body, answer)
+}
+
+func (c *Client) callWithin(
+	ctx context.Context, limit time.Duration, method, path string, body []byte, answer any,
+) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, method, "http://router"+path, bytes.NewReader(body))
 	if err != nil {
 		return err

@@ -36,6 +36,8 @@ type Config struct {
 	Takeover bool
 	// StateFile is the file for the current route table; empty stores none.
 	StateFile string
+	// NodeDir is where the agent keeps the other nodes and the addresses of processes; empty probes no nodes.
+	NodeDir string
 	// IsolationFile is where the agent keeps who may call whom; empty admits all apps.
 	IsolationFile string
 	// CertificateDir has a file "<name>.pem" per certificate, with the chain and the key. A certificate is used for

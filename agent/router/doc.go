@@ -54,6 +54,7 @@
 //	GET  /table                        → the current api.RouteTable
 //	PUT  /certificates/{name}  PEM     stores a certificate with its key
 //	DELETE /certificates/{name}        deletes it
+//	POST /peers?after=n&newest=v       → peers.Verdict, as soon as its revision is not n, or after 3 seconds
 //	POST /handover                     passes the listeners to the caller (see handover.go)
 //	POST /balancers                    passes the sockets of TCP and UDP ports (see package balancers)
 //	GET  /metrics                      Prometheus text
@@ -67,7 +68,7 @@
 // Run starts one per listener, one that removes drained targets, and one that closes idle connections and reloads
 // certificates. It returns when all of them and every connection have ended. A request with a body too large to buffer
 // has a second goroutine, which the first waits for, and so has an upgraded connection. Package http1 has one that
-// notices clients which leave.
+// notices clients which leave. Package peers has one that probes the other nodes, and two that read their packets.
 //
 // Only package agent and cmd/slipwayd import this package.
 package router

@@ -164,7 +164,7 @@ func (f *proxyRequest) send(host string, try func(fresh bool) *failure) {
 	begun, fresh, sends := time.Now(), false, 0
 	for {
 		fail := try(fresh)
-		if fail != nil && !fail.dial {
+		if fail != nil && !fail.dial && !errors.Is(fail.err, targets.ErrAbandoned) {
 			sends++
 		}
 		if fail != nil && !fail.client && !f.gone {
@@ -298,6 +298,11 @@ func idempotent(r *http.Request) bool {
 		return true
 	}
 	return false
+}
+
+// safe reports whether a request changes nothing (RFC 9110 §9.2.1), so that two processes may work on it at once.
+func safe(r *http.Request) bool {
+	return r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions
 }
 
 // deadline returns the time at which the route's timeout ends, from now.

@@ -19,12 +19,14 @@ import (
 	"slipway/agent/router/certificates"
 	"slipway/agent/router/clients"
 	"slipway/agent/router/http1"
+	"slipway/agent/router/peers"
 	"slipway/agent/router/routes"
 	"slipway/agent/router/sockets"
 	"slipway/agent/router/targets"
 	"slipway/agent/router/web"
 	"slipway/api"
 	"slipway/internal/isolation"
+	"slipway/internal/writebehind"
 )
 
 // Router accepts HTTP requests and forwards them to processes.
@@ -38,6 +40,8 @@ type Router struct {
 	grpc      *http.Transport
 	verifiers *verifiers
 	gate      *isolation.Gate
+	peers     *peers.Monitor
+	disk      writebehind.Queue // writes the state file
 	compiler  routes.Compiler
 	counters  counters
 	failures  *failureLog
@@ -62,7 +66,7 @@ type Router struct {
 	// socket is the path of the control socket, which changes in a handover.
 	socket      atomic.Pointer[string]
 	predecessor atomic.Pointer[predecessor]
-	// applying serialises Apply, so that the table on disk is always the current one.
+	// applying serialises Apply, so that tables reach the disk in order and each is marked with the newest view.
 	applying sync.Mutex
 
 	mu sync.Mutex
@@ -109,7 +113,8 @@ func New(cfg Config) (*Router, error) {
 		updated:    make(chan struct{}),
 	}
 	r.gate = isolation.NewGate(cfg.IsolationFile)
-	r.verifiers = newVerifiers(r.table.Load, r.gate)
+	r.peers = peers.New(peers.Config{Dir: cfg.NodeDir, Changed: r.peersChanged, Activity: r.activity, Log: cfg.Logger})
+	r.verifiers = newVerifiers(r.table.Load, r.gate, r.peers.View)
 	r.balancers = balancers.New(balancers.Config{
 		Beside: cmp.Or(cfg.HTTPAddr, cfg.HTTPSAddr), Proxies: cfg.TrustedProxies, Certificate: r.certificate,
 		Changed: r.changed, Gate: r.gate, Logger: cfg.Logger,
@@ -124,6 +129,9 @@ func New(cfg Config) (*Router, error) {
 	if err := r.listen(); err != nil {
 		r.handshakes.Close()
 		return nil, fmt.Errorf("router: %w", err)
+	}
+	if r.predecessor.Load() != nil {
+		r.peers.SetCoverage(peers.Coverage{}) // the node has not just booted
 	}
 	r.httpsPort = r.publicPort()
 	return r, nil
@@ -160,18 +168,24 @@ func (r *Router) publicPort() int {
 func (r *Router) Run(ctx context.Context) error {
 	defer r.grpc.CloseIdleConnections()
 	defer r.verifiers.close()
+	defer r.disk.Finish()
+	defer r.certs.Finish()
 	defer r.handshakes.Close()
 	group, alive := errgroup.WithContext(ctx)
 	running, stop := context.WithCancel(alive)
 	defer stop()
 	loops, stopLoops := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopLoops()
+	var background sync.WaitGroup
+	background.Go(func() { r.watchPeers(loops) })
+	if r.predecessor.Load() == nil {
+		<-r.peers.Settled() // the stored table may be days old
+	}
 	servers := r.servers()
 	control := r.controlServer(loops)
 	for _, s := range append(servers, control) {
 		group.Go(s.serve)
 	}
-	var background sync.WaitGroup
 	background.Go(func() { _ = r.drainLoop(loops) })
 	background.Go(func() { r.sweepLoop(loops) })
 	background.Go(func() { r.balancers.Run(loops) })
@@ -340,10 +354,17 @@ func (r *Router) Apply(t api.RouteTable) error {
 
 // install compiles a table and swaps it in.
 func (r *Router) install(spec api.RouteTable) {
+	view := r.peers.SetTable(&spec)
 	r.balancers.Apply(spec)
+	r.mark(r.swap(spec, view), view)
+}
+
+// swap makes a table the one that requests use.
+func (r *Router) swap(spec api.RouteTable, view peers.View) *routes.Table {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	next, problems := r.compiler.Compile(spec, r.known, r.table.Load())
+	next.Mark(view.Of)
 	r.reviveLocked(next)
 	if old := r.table.Swap(next); old != nil {
 		old.Gates.Open(next.Gates)
@@ -357,6 +378,7 @@ func (r *Router) install(spec api.RouteTable) {
 	for _, p := range problems {
 		r.logger.Warn("part of the route table was left out", "version", spec.Version, "problem", p)
 	}
+	return next
 }
 
 // wake wakes the drain loop.

@@ -29,9 +29,11 @@ func (r *Router) answer(w http.ResponseWriter, req *http.Request) {
 	if r.replaced.Load() || t.Spec.Reconnect || !req.ProtoAtLeast(1, 1) || len(req.TransferEncoding) > 0 {
 		w.Header()["Connection"] = []string{"close"}
 	}
-	if t.Spec.Draining && req.URL.Path == HealthPath {
-		refuse(w, http.StatusServiceUnavailable, "the node drains")
-		return
+	if req.URL.Path == HealthPath {
+		if why := r.unhealthy(t); why != "" {
+			refuse(w, http.StatusServiceUnavailable, why)
+			return
+		}
 	}
 	host, ok := routes.NormalHost(req.Host)
 	if req.Host == "" && req.URL.Path == HealthPath { // HTTP/1.0, which some load balancers still use

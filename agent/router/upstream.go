@@ -88,7 +88,7 @@ func (x *exchange) try(fresh bool) *failure {
 		if err = x.sendOver(c, head); err == nil {
 			return nil
 		}
-		if !errors.Is(err, targets.ErrStale) {
+		if !errors.Is(err, targets.ErrStale) || c.Abandoned() {
 			return x.judge(c, err)
 		}
 	}
@@ -128,6 +128,7 @@ func (x *exchange) closeWithClient(c *targets.Conn) (stop func() bool) {
 func (x *exchange) sendBuffered(c *targets.Conn, head []byte) (keep bool, err error) {
 	head = append(head, x.kept...)
 	*x.buf = head[:0]
+	c.BeginWait(safe(x.r))
 	werr := c.SendWhole(head, x.deadline())
 	if early, ok := errors.AsType[targets.EarlyError](werr); werr != nil && (!ok || early.Unsent || isTimeout(werr)) {
 		return false, werr
@@ -176,6 +177,9 @@ type clientError struct{ error }
 
 // judge decides whether a failed attempt may be retried.
 func (x *exchange) judge(c *targets.Conn, err error) *failure {
+	if c.Abandoned() {
+		return &failure{err: targets.ErrAbandoned, lost: true, retryable: true}
+	}
 	fail := &failure{err: err}
 	if client, ok := errors.AsType[*clientError](err); ok {
 		fail.err, fail.client = client.error, true
@@ -209,6 +213,9 @@ func (x *exchange) respond(c *targets.Conn, up *upload) (keep bool, err error) {
 				return false, err
 			}
 			return false, targets.EarlyError{Err: err}
+		}
+		if !c.EndWait() {
+			return false, targets.ErrAbandoned
 		}
 		if h.Status >= 200 || h.Status == http.StatusSwitchingProtocols {
 			break

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"slipway/agent/router/peers"
 	"slipway/agent/router/routes"
 	"slipway/agent/router/targets"
 	"slipway/api"
@@ -30,12 +31,13 @@ const (
 type verifiers struct {
 	table func() *routes.Table
 	gate  *isolation.Gate
+	view  func() peers.View
 	// inside is for the processes of the rack, and outside for all other servers.
 	inside, outside *http.Transport
 }
 
-func newVerifiers(table func() *routes.Table, gate *isolation.Gate) *verifiers {
-	v := &verifiers{table: table, gate: gate}
+func newVerifiers(table func() *routes.Table, gate *isolation.Gate, view func() peers.View) *verifiers {
+	v := &verifiers{table: table, gate: gate, view: view}
 	transport := func(d *net.Dialer) *http.Transport {
 		return &http.Transport{DialContext: d.DialContext, DisableCompression: true, IdleConnTimeout: targets.IdleMax,
 			MaxIdleConnsPerHost: verifyIdle, MaxResponseHeaderBytes: headerBytesMax, TLSHandshakeTimeout: headerReadMax}
@@ -103,7 +105,7 @@ func (v *verifiers) send(question *http.Request, rt *routes.Route) (answer *http
 		if now := v.table().Service(rt.Key); now != nil && now.Verifier != nil && now.Verifier.Key == key {
 			rt = now
 		}
-		left := slices.DeleteFunc(slices.Clone(rt.Verifier.Addrs), func(a string) bool { return slices.Contains(tried, a) })
+		left := bestAddrs(rt.Verifier.Addrs, tried, v.view())
 		if len(left) == 0 {
 			select {
 			case <-ctx.Done():
@@ -119,4 +121,20 @@ func (v *verifiers) send(question *http.Request, rt *routes.Route) (answer *http
 		tried = append(tried, to.URL.Host)
 	}
 	return nil, err
+}
+
+// bestAddrs returns the untried addresses with the best standing, and never one that is gone.
+func bestAddrs(all, tried []string, view peers.View) (best []string) {
+	limit := peers.Lost
+	for _, addr := range all {
+		switch standing := view.Of("", hostOf(addr)); {
+		case standing > limit || slices.Contains(tried, addr):
+		case standing < limit:
+			limit = standing
+			best = []string{addr}
+		default:
+			best = append(best, addr)
+		}
+	}
+	return best
 }

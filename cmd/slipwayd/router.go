@@ -27,7 +27,7 @@ const routerGCPercent = 400
 // routerFlags are the flags of a router.
 type routerFlags struct {
 	socket, state, certificates, key string
-	names, logs, isolation           string
+	names, logs, isolation, node     string
 	host                             string
 	http, https                      int
 	edge                             edgeFlags
@@ -104,7 +104,7 @@ func routerCommand() *cobra.Command {
 				HTTPAddr:      net.JoinHostPort(f.host, strconv.Itoa(f.http)),
 				HTTPSAddr:     net.JoinHostPort(f.host, strconv.Itoa(f.https)),
 				ControlSocket: f.socket, StateFile: f.state, CertificateDir: f.certificates, LogDir: f.logs, StickyKey: key,
-				IsolationFile: f.isolation, Takeover: true, Logger: log,
+				IsolationFile: f.isolation, NodeDir: f.node, Takeover: true, Logger: log,
 			}
 			if err := f.edge.apply(&config); err != nil {
 				return err
@@ -125,6 +125,7 @@ func routerCommand() *cobra.Command {
 	cmd.Flags().StringVar(&f.key, "key", "", "file with the key of session cookies")
 	cmd.Flags().StringVar(&f.names, "names", "", "file of the names to answer while no agent does; none if empty")
 	cmd.Flags().StringVar(&f.isolation, "isolation", "", "file that says who may call whom; all may if empty")
+	cmd.Flags().StringVar(&f.node, "node", "", "directory in which the agent lists the other nodes; none if empty")
 	cmd.Flags().StringVar(&f.logs, "logs", "",
 		"directory of the logs of processes, which gets those of requests; none if empty")
 	cmd.Flags().StringVar(&f.host, "host", "127.0.0.1", "address to listen on")
@@ -160,7 +161,7 @@ func routerDaemon(p paths, f agentFlags, http, https int) (*daemon.Daemon, error
 			self, "router", "--socket", p.routerSocket(), "--state", p.data("router.json"),
 			"--certificates", p.data("certificates"), "--isolation", firewall.TableFile(p.data("node")),
 			"--key", p.data("router.key"), "--names", p.namesFile(), "--logs", p.logs(), "--host", f.host, "--http",
-			strconv.Itoa(http), "--https", strconv.Itoa(https),
+			strconv.Itoa(http), "--https", strconv.Itoa(https), "--node", p.run("net"),
 		}, f.edge.args()...),
 	}, nil
 }

@@ -52,21 +52,22 @@ func contains(networks []netip.Prefix, a netip.Addr) bool {
 	return slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Contains(a) })
 }
 
-// choose returns the target with the fewest connections that was not tried yet, or nil. Suspected ones come last.
+// choose returns the untried target of the best rank that has the fewest connections, or nil.
 func (p *port) choose(tried []*target) (best *target) {
 	all := p.now.Load().targets
 	if len(all) == 0 {
 		return nil
 	}
-	first, bestLoad, bestSuspected := int(p.turn.Add(1))%len(all), 0, false
+	first := int(p.turn.Add(1)) % len(all)
+	bestLoad, bestRank := 0, rankNever
 	for i := range all {
 		t := all[(first+i)%len(all)]
 		if slices.Contains(tried, t) {
 			continue
 		}
-		load, suspected := t.count(), t.suspected()
-		if best == nil || bestSuspected && !suspected || bestSuspected == suspected && load < bestLoad {
-			best, bestLoad, bestSuspected = t, load, suspected
+		load, rank := t.count(), t.rank()
+		if rank < bestRank || rank == bestRank && load < bestLoad {
+			best, bestLoad, bestRank = t, load, rank
 		}
 	}
 	return best

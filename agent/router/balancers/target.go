@@ -25,6 +25,8 @@ type target struct {
 	port     *port
 	// suspect is the time (Unix nanoseconds) until which other targets are preferred.
 	suspect atomic.Int64
+	// standing is a peers.Standing.
+	standing atomic.Int32
 	// load is the number of open members, to be read without the lock.
 	load atomic.Int64
 

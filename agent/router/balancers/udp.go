@@ -286,17 +286,15 @@ func (s *session) answer(now *settings) {
 // process when the router is replaced.
 func (p *port) chooseFor(client netip.AddrPort) (best *target) {
 	var most uint64
+	bestRank := rankNever
 	from := netip.AddrPortFrom(client.Addr().Unmap(), client.Port()).String()
 	for _, t := range p.now.Load().targets {
 		h := fnv.New64a()
 		_, _ = h.Write([]byte(from)) // a hash never fails
 		_, _ = h.Write([]byte(t.id.process))
 		score := h.Sum64() >> 1
-		if !t.suspected() {
-			score |= 1 << 63
-		}
-		if best == nil || score > most {
-			best, most = t, score
+		if rank := t.rank(); rank < bestRank || rank == bestRank && best != nil && score > most {
+			best, most, bestRank = t, score, rank
 		}
 	}
 	return best

@@ -1,12 +1,14 @@
 package routes
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"net/http"
 	"net/netip"
 	"time"
 
 	"slipway/agent/router/clients"
+	"slipway/agent/router/peers"
 	"slipway/agent/router/targets"
 	"slipway/agent/router/web"
 	"slipway/api"
@@ -142,9 +144,10 @@ func (rt *Route) Admits(remote string) bool {
 }
 
 // Side returns the part of a divided route with the release that a client gets, or the whole route if all copies of
-// that release were tried.
+// that release were tried or are out of reach.
 func (rt *Route) Side(client string, tried []*targets.Target) *Route {
-	if part := rt.sides[rt.Split.Side(client)]; part.pick(tried) != nil {
+	part := rt.sides[rt.Split.Side(client)]
+	if tg := part.pick(tried); tg != nil && tg.Reached() {
 		return part
 	}
 	return rt
@@ -157,8 +160,12 @@ func (rt *Route) Choose(r *http.Request, tried []*targets.Target, secure bool) (
 		return rt.pick(tried), ""
 	}
 	tg, stale := rt.session(r)
-	if tg == nil || contains(tried, tg) || rt.part && !contains(rt.targets, tg) {
+	if tg == nil || contains(tried, tg) || tg.Standing() == peers.Gone || rt.part && !contains(rt.targets, tg) {
 		tg, stale = rt.pick(tried), true
+	} else if !tg.Reached() {
+		if other := rt.pick(tried); other != nil && other.Reached() {
+			return other, "" // the client keeps its cookie, and returns to its session when the node does
+		}
 	}
 	if tg == nil || !stale {
 		return tg, ""
@@ -171,37 +178,36 @@ func (rt *Route) Choose(r *http.Request, tried []*targets.Target, secure bool) (
 const exactTargets = 16
 
 // pick returns the target with the fewest open requests that was not tried yet, or nil. Targets that just refused a
-// connection come last.
+// connection come after the others, and those on unreached nodes last. A target that is gone is never chosen.
 func (rt *Route) pick(tried []*targets.Target) *targets.Target {
 	n := len(rt.targets)
 	switch {
 	case n == 0:
 		return nil
-	case n == 1 && len(tried) == 0:
+	case n == 1 && len(tried) == 0 && rt.targets[0].Reached():
 		return rt.targets[0]
 	case n > exactTargets && len(tried) == 0:
 		a, b := rt.targets[rand.IntN(n)], rt.targets[rand.IntN(n)]
-		if !a.Suspected() && !b.Suspected() {
+		if !a.Suspected() && !b.Suspected() && a.Reached() && b.Reached() {
 			if b.InFlight() < a.InFlight() {
 				return b
 			}
 			return a
 		}
 	}
-	var best, last choice
+	var best, suspected, unreached choice
 	for _, tg := range rt.targets {
 		switch {
-		case contains(tried, tg):
+		case contains(tried, tg), tg.Standing() == peers.Gone:
+		case !tg.Reached():
+			unreached.offer(tg)
 		case tg.Suspected():
-			last.offer(tg)
+			suspected.offer(tg)
 		default:
 			best.offer(tg)
 		}
 	}
-	if best.target == nil {
-		return last.target
-	}
-	return best.target
+	return cmp.Or(best.target, suspected.target, unreached.target)
 }
 
 // choice keeps the target with the fewest open requests of those offered. Among equals, each is equally likely.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"os"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -17,6 +18,9 @@ import (
 type Conn struct {
 	net.Conn
 	Reader *bufio.Reader
+	target *Target
+	socket *net.TCPConn
+	wait   atomic.Int32 // whether a request waits for its response, see BeginWait
 	// raw is the socket below TLS; nil if it cannot be checked.
 	raw syscall.RawConn
 	// records is what TLS reads from; nil without TLS.

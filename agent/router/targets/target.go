@@ -44,6 +44,9 @@ type Target struct {
 	// suspect is the time (Unix nanoseconds) until which other targets are preferred, because a connection to this one
 	// failed.
 	suspect atomic.Int64
+	// standing is a peers.Standing. answered is set by each response, and cleared by TakeActivity.
+	standing atomic.Int32
+	answered atomic.Bool
 	// drainWake receives a value, without blocking, when a retired target has no more open requests.
 	drainWake chan<- struct{}
 	// Drain is the drain limit of the last table that had the target. Guarded by Router.mu.
@@ -55,13 +58,15 @@ type Target struct {
 
 	mu sync.Mutex
 
-	idle    []*Conn // most recently used last
+	open    map[*Conn]struct{} // idle or in use
+	idle    []*Conn            // most recently used last
 	tunnels map[*tunnels.Tunnel]struct{}
 }
 
 // New returns a target without requests. It wakes the receiver of settled when it has drained.
 func New(id ID, settled chan<- struct{}) *Target {
-	return &Target{ID: id, drainWake: settled, tunnels: make(map[*tunnels.Tunnel]struct{})}
+	return &Target{ID: id, drainWake: settled, open: make(map[*Conn]struct{}),
+		tunnels: make(map[*tunnels.Tunnel]struct{})}
 }
 
 // Acquire counts a request. If the target is retired, it returns false and counts nothing.
@@ -215,6 +220,11 @@ func (t *Target) dial(ctx context.Context) (*Conn, error) {
 		}
 		c.secure(tc, records)
 	}
+	c.target = t
+	c.socket = nc.TCPConn
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.open[c] = struct{}{}
 	return c, nil
 }
 
