@@ -94,6 +94,8 @@ type Config struct {
 	Paths func() *api.Paths
 	// Unreached returns the subnets of those nodes. It may be nil.
 	Unreached func() []netip.Prefix
+	// Nodes receives the same list as Peers, but at once, and must not wait. It may be nil.
+	Nodes func([]*pb.Peer)
 	// Reaches reports, without waiting, whether a node that the leader does not hear answers this one. It may be nil.
 	Reaches func(api.NodeID) bool
 	// Attaching is called before the first session; may be nil.
@@ -145,9 +147,12 @@ type Agent struct {
 	// certified holds the certificates that the router has. Only publish uses it.
 	certified map[api.AppName]certified
 	given     map[string]uint64 // versions of the table's certificates that the router has, by ID; as certified
-	meter     *meter
-	spawned   sync.WaitGroup
-	streams   sync.WaitGroup
+	// sessionTable is the version of the servers' newest route table; nil while the agent has no session.
+	sessionTable atomic.Pointer[uint64]
+
+	meter   *meter
+	spawned sync.WaitGroup
+	streams sync.WaitGroup
 	// closed is set when the machine shuts down: no assignment counts any more.
 	closed           atomic.Bool
 	detach, detached chan struct{}

@@ -10,6 +10,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/internal/delta"
+	"slipway/internal/writebehind"
 )
 
 const (
@@ -60,6 +61,7 @@ func (w *worker) takeRoutes(m *pb.Routes) (err error) {
 		}
 	}
 	w.routes = table
+	w.agent.sessionTable.Store(new(m.Version))
 	w.agent.mu.Lock()
 	w.agent.toldVersion = m.Version
 	w.agent.mu.Unlock()
@@ -70,6 +72,8 @@ func (w *worker) takeRoutes(m *pb.Routes) (err error) {
 // publish gives the newest table to the router. It begins with the stored one, so that a router that lost its table
 // can serve without servers. It also renews the router's certificates.
 func (a *Agent) publish(ctx context.Context) {
+	var disk writebehind.Queue
+	defer disk.Finish()
 	doc, err := a.store.routes()
 	if err != nil {
 		a.log.Error("routes not read", "err", err)
@@ -97,11 +101,10 @@ func (a *Agent) publish(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case doc = <-a.tables:
+		case newest := <-a.tables:
+			doc = newest
 			hand()
-			if err := a.store.saveRoutes(doc); err != nil {
-				a.log.Error("routes not saved", "err", err)
-			}
+			a.saveLater(&disk, "routes", func() error { return a.store.saveRoutes(newest) })
 		case <-a.pathsChanged:
 			if now := a.cfg.Unreached(); !slices.Equal(now, unreached) {
 				unreached = now
@@ -116,6 +119,16 @@ func (a *Agent) publish(ctx context.Context) {
 			fresh.Reset(a.certify(ctx, table))
 		}
 	}
+}
+
+// saveLater stores a table in the background, so that a disk that hangs does not hold up the next one.
+func (a *Agent) saveLater(disk *writebehind.Queue, what string, save func() error) {
+	disk.Go(what, func() error {
+		if err := save(); err != nil {
+			a.log.Error(what+" not saved", "err", err)
+		}
+		return nil
+	})
 }
 
 // avoid takes the targets in some subnets out of the routes that have others. The last ones stay: small requests may

@@ -78,6 +78,9 @@ func (n *Node) startFirewall(ctx context.Context) error {
 	}
 	processes := map[api.ProcessID]firewall.Process{}
 	for id, r := range records {
+		if addr, err := netip.ParseAddr(r.Local.Status.Addr); err == nil && !r.Local.Status.State.Ended() {
+			n.network.Claim(id, addressOwner(&r.Assignment), addr)
+		}
 		if port, err := n.network.Port(id); err == nil { // or else it has no network
 			processes[id] = firewall.Process{Port: port, Key: keyOf(&r.Assignment), NoMail: r.Assignment.NoMail}
 			n.locals.adopt(&r.Assignment, port.Addr)

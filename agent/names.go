@@ -9,6 +9,7 @@ import (
 	"slipway/agent/containers"
 	"slipway/agent/network"
 	"slipway/api"
+	"slipway/internal/writebehind"
 	"slipway/runtime"
 )
 
@@ -31,7 +32,7 @@ func (l processNetworks) Add(ctx context.Context, a *api.Assignment) (runtime.Ne
 	if err != nil {
 		return runtime.Network{}, "", err
 	}
-	e, err := l.net.AddFor(ctx, a.Process, users, ports...)
+	e, err := l.net.AddFor(ctx, a.Process, addressOwner(a), users, ports...)
 	if err != nil {
 		return runtime.Network{}, "", err
 	}
@@ -46,6 +47,14 @@ func (l processNetworks) Add(ctx context.Context, a *api.Assignment) (runtime.Ne
 		NetNS: e.NetNS, Hostname: e.Hostname, Hosts: e.HostsFile(l.net.Addresses(a.Spec.Hosts)),
 		ResolvConf: l.net.ResolvConf(string(a.App), a.Spec.DNS),
 	}, e.Addr.String(), nil
+}
+
+// addressOwner returns the service that keeps the address of a process; the zero value if no route or name leads there.
+func addressOwner(a *api.Assignment) api.ServiceKey {
+	if a.Kind != api.KindService {
+		return api.ServiceKey{}
+	}
+	return keyOf(a)
 }
 
 // Remove removes the network of a process.
@@ -74,6 +83,8 @@ func (n *Node) answerNames(names map[string][]netip.AddrPort) {
 // resolve passes the addresses of services to DNS: first the stored ones, so that names resolve without servers, then
 // each update from the servers.
 func (a *Agent) resolve(ctx context.Context) {
+	var disk writebehind.Queue
+	defer disk.Finish()
 	stored, err := a.store.names()
 	if err != nil {
 		a.log.Error("names not read", "err", err)
@@ -86,9 +97,7 @@ func (a *Agent) resolve(ctx context.Context) {
 			return
 		case names := <-a.names:
 			a.cfg.Names(names)
-			if err := a.store.saveNames(names); err != nil {
-				a.log.Error("names not saved", "err", err)
-			}
+			a.saveLater(&disk, "names", func() error { return a.store.saveNames(names) })
 		}
 	}
 }

@@ -30,7 +30,9 @@ type localNames struct {
 
 	mu        sync.Mutex
 	callers   map[api.ProcessID]*caller
-	rack      map[string][]netip.AddrPort // nil until it is known
+	told      map[string][]netip.AddrPort // by the servers; nil until it is known
+	avoided   []netip.Prefix              // the subnets of unreached nodes
+	rack      map[string][]netip.AddrPort // told, without what is avoided
 	processes map[api.ProcessID]dns.Local
 }
 
@@ -51,9 +53,24 @@ func openLocalNames(file string, publish func(map[string][]netip.AddrPort)) (*lo
 func (l *localNames) setRack(names map[string][]netip.AddrPort) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.rack = names
+	l.told = names
+	l.update()
+}
+
+// avoid leaves the addresses in some subnets out of the names that have others.
+func (l *localNames) avoid(subnets []netip.Prefix) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.avoided = subnets
+	if l.told != nil {
+		l.update()
+	}
+}
+
+func (l *localNames) update() {
+	l.rack = reachable(l.told, l.avoided)
 	l.steadyAll()
-	l.publish(dns.WithLocals(names, slices.Collect(maps.Values(l.processes))))
+	l.publish(dns.WithLocals(l.rack, slices.Collect(maps.Values(l.processes))))
 }
 
 // localOf returns what DNS must know of a process.

@@ -25,6 +25,7 @@ import (
 	"slipway/agent/logdrains"
 	"slipway/agent/logs"
 	"slipway/agent/network"
+	"slipway/agent/router/peers"
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/internal/history"
@@ -54,6 +55,8 @@ type Options struct {
 	Router  network.Router // where Ingress listens
 	// WireGuard is the node's end of the encrypted network. Its key is in Dir.
 	WireGuard network.WireGuard
+	// RouterPeers waits for the router's next verdict about the other nodes, see router.Client.Peers; may be nil.
+	RouterPeers func(ctx context.Context, after uint64, newest *uint64) (peers.Verdict, error)
 	// RouterCalls takes what the router has counted of requests between apps; may be nil.
 	RouterCalls func(context.Context) ([]isolation.Count, error)
 	// RouterFailure says why the router has exited; may be nil.
@@ -107,12 +110,12 @@ func (o *Options) disks(ctx context.Context) (d Disks) {
 }
 
 // floating returns what keeps the floating addresses of a node; nil if it has no router.
-func (o *Options) floating() *floating.Keeper {
+func (o *Options) floating(outdated func() bool) *floating.Keeper {
 	if o.Ingress == nil {
 		return nil
 	}
 	return floating.New(floating.Config{Dir: filepath.Join(o.Run, "floating"), Router: o.Ingress.Status,
-		Listens: o.Router.Addr, Log: o.Log})
+		Outdated: outdated, Listens: o.Router.Addr, Log: o.Log})
 }
 
 // Node is an agent with everything around it: network, DNS, logs and builds.
@@ -120,6 +123,7 @@ type Node struct {
 	agent       *Agent
 	network     *network.Network
 	firewall    *firewall.Firewall
+	reach       *reach
 	domain      string
 	names       *dns.Server
 	locals      *localNames
@@ -154,6 +158,9 @@ func OpenNode(ctx context.Context, o Options) (*Node, error) {
 		return nil, err
 	}
 	if n.domain, err = domain, n.openFirewall(ctx, o, &machine); err != nil {
+		return nil, err
+	}
+	if err := n.openReach(o); err != nil {
 		return nil, err
 	}
 	n.names = dns.New(net.JoinHostPort(n.network.Gateway().String(), "53"), domain)
@@ -193,12 +200,14 @@ func OpenNode(ctx context.Context, o Options) (*Node, error) {
 	builds := &imageBuilder{builder: n.builder, agents: pb.NewAgentsClient(o.Server), logs: n.logs}
 	n.agent, err = New(Config{
 		Dir: o.Dir, Server: o.Server, Node: machine, Ending: o.Ending, DiskTotal: total, Runtime: o.Runtime,
-		Observer: w, Builder: builds, Floating: o.floating(), WireGuard: n.network.WireGuard, Paths: n.network.Paths,
+		Observer: w, Builder: builds, WireGuard: n.network.WireGuard, Paths: n.network.Paths,
+		Floating: o.floating(n.reach.outdated), Nodes: n.reach.setNodes, Reaches: n.reach.reaches,
+		Servers:   n.reach.takeServers(o.Servers),
 		Unreached: n.network.Unreached, Attaching: o.Attaching,
 		Networks: processNetworks{n.network, n.locals, n}, Isolation: n.firewall, Logs: n.logs, Disks: disks,
 		Ingress: o.Ingress, Streams: &sessions{runtime: o.Runtime, logs: n.logs, drains: n.drains,
 			history: n.history, observer: w},
-		Names: n.setNames, Peers: n.setPeers, Servers: o.Servers, Drains: n.drains.Set, Collect: n.collect,
+		Names: n.setNames, Peers: n.setPeers, Drains: n.drains.Set, Collect: n.collect,
 		Privileged: o.Privileged, Users: n.users, Metrics: o.Metrics, LogBytes: n.logs.Size, Now: time.Now, Log: o.Log,
 	})
 	if err != nil {
@@ -262,6 +271,8 @@ func (n *Node) Run(outer context.Context) error {
 		group.Go(func() error { n.dnsFailover.Run(ctx); return nil })
 	}
 	group.Go(func() error { return n.network.Run(ctx) })
+	group.Go(func() error { n.reach.run(ctx); return nil })
+	group.Go(func() error { n.avoidInNames(ctx); return nil })
 	group.Go(func() error { n.reportNetwork(ctx); return nil })
 	group.Go(func() error { n.firewall.Run(ctx); return nil })
 	for attribute, test := range n.faultTests() {

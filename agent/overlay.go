@@ -14,6 +14,7 @@ import (
 	"slipway/agent/network"
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/internal/durable"
 )
 
 // subnetFile, in the node's directory, stores the part of the rack's network that the servers gave the node.
@@ -39,6 +40,7 @@ func openNetwork(ctx context.Context, o Options, machine api.Node, domain string
 		return nil, err
 	}
 	conf := network.Config{Name: o.Dir, Dir: o.Run, Domain: domain, Rack: o.Cluster, Direct: o.Direct, Log: o.Log}
+	conf.StateDir = o.Dir
 	conf.Router, conf.WireGuard = o.Router, o.WireGuard
 	conf.WireGuard.KeyFile = filepath.Join(o.Dir, "wireguard.key")
 	if conf.LinkLocal, err = network.ParseLinkLocal(o.LinkLocal); err != nil {
@@ -80,7 +82,7 @@ func askSubnet(ctx context.Context, o Options, machine api.Node) (subnet, error)
 				err = os.MkdirAll(o.Dir, 0o711)
 			}
 			if err == nil {
-				err = os.WriteFile(filepath.Join(o.Dir, subnetFile), doc, 0o600)
+				err = durable.WriteFile(filepath.Join(o.Dir, subnetFile), doc)
 			}
 			if err != nil {
 				return s, fmt.Errorf("keep the node's subnet: %w", err)
@@ -148,6 +150,15 @@ func (n *Node) reportNetwork(ctx context.Context) {
 			keepNewest(n.agent.moved, struct{}{})
 			keepNewest(n.agent.pathsChanged, struct{}{})
 		}
+	}
+}
+
+// takePeers passes the servers' list of nodes on to all that need it.
+func (a *Agent) takePeers(peers []*pb.Peer) {
+	keepNewest(a.peers, peers)
+	keepNewest(a.silent, witnessed(a.id, peers))
+	if a.cfg.Nodes != nil {
+		a.cfg.Nodes(peers)
 	}
 }
 

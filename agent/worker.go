@@ -172,6 +172,7 @@ func (w *worker) beat(stream pb.Agents_AttachClient) error {
 
 // receive dispatches the messages of the server.
 func (w *worker) receive(ctx context.Context, stream pb.Agents_AttachClient, agents pb.AgentsClient) error {
+	defer w.agent.sessionTable.Store(nil)
 	heard := &w.tables
 	for {
 		m, err := stream.Recv()
@@ -200,8 +201,7 @@ func (w *worker) receive(ctx context.Context, stream pb.Agents_AttachClient, age
 			if err != nil {
 				return err
 			}
-			keepNewest(w.agent.peers, peers)
-			keepNewest(w.agent.silent, witnessed(w.agent.id, peers))
+			w.agent.takePeers(peers)
 		case *pb.ServerMessage_Isolation:
 			if err := w.isolate(ctx, k.Isolation); err != nil {
 				return err

@@ -24,7 +24,9 @@ type Config struct {
 	// Router asks the router of the node, and Listens is the address at which it listens.
 	Router  func(context.Context) (api.RouterStatus, error)
 	Listens netip.Addr
-	Log     *slog.Logger
+	// Outdated reports whether the servers keep other routers up to date, but not this one. It may be nil.
+	Outdated func() bool
+	Log      *slog.Logger
 }
 
 // Keeper keeps the floating addresses of a node. It does nothing while the rack has none and no DNS name.
@@ -157,6 +159,8 @@ func (k *Keeper) checkRouter(ctx context.Context) {
 		status, err := k.cfg.Router(asking)
 		cancel()
 		switch failed++; {
+		case err == nil && k.cfg.Outdated != nil && k.cfg.Outdated():
+			set(new("its router has an outdated route table"))
 		case err == nil && status.Version > 0:
 			failed = 0
 			set(new(""))

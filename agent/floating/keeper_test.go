@@ -34,6 +34,10 @@ func TestMain(m *testing.M) {
 		os.Exit(m.Run())
 	}
 	k := New(Config{Dir: "/run/floating", Listens: netip.IPv4Unspecified(), Log: slog.Default(),
+		Outdated: func() bool {
+			_, err := os.Stat(filepath.Join(dir, "outdated"))
+			return err == nil
+		},
 		Router: func(context.Context) (api.RouterStatus, error) {
 			if _, err := os.Stat(filepath.Join(dir, "sick")); err == nil {
 				return api.RouterStatus{}, errors.New("sick")
@@ -301,6 +305,10 @@ func TestTheAddressLeavesANodeThatFails(t *testing.T) {
 	}
 	l.await(l.b, api.FloatingUnable, "its router does not answer")
 	l.awaitGone(l.b)
+	if err := os.Rename(filepath.Join(l.b.Dir(), "sick"), filepath.Join(l.b.Dir(), "outdated")); err != nil {
+		t.Fatal(err)
+	}
+	l.await(l.b, api.FloatingUnable, "its router has an outdated route table")
 }
 
 func TestAnAddressOfAnotherMachineIsNotTaken(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"golang.zx2c4.com/wireguard/wgctrl/wgtypes"
 
 	"slipway/api"
+	"slipway/internal/durable"
 )
 
 const (
@@ -238,7 +239,7 @@ func loadKey(file string) (wgtypes.Key, error) {
 	}
 	key, err := wgtypes.GeneratePrivateKey()
 	if err == nil {
-		err = writeAtomic(file, []byte(key.String()+"\n"))
+		err = durable.WriteFile(file, []byte(key.String()+"\n"))
 	}
 	if err != nil {
 		return key, fmt.Errorf("make the WireGuard key: %w", err)

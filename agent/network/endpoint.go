@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/containernetworking/plugins/pkg/ns"
 	"github.com/vishvananda/netlink"
@@ -23,16 +24,32 @@ import (
 // Add creates the network of a process, or returns the existing one, and publishes ports of the node to it. On an
 // error, it removes everything again.
 func (n *Network) Add(ctx context.Context, id api.ProcessID, ports ...api.HostPort) (Endpoint, error) {
-	return n.AddFor(ctx, id, 0, ports...)
+	return n.AddFor(ctx, id, api.ServiceKey{}, 0, ports...)
 }
 
-// AddFor is Add for a process with a user namespace. A new one with those IDs owns the network.
+// AddFor is Add for a copy of a service, or for a process with a user namespace; either may be the zero value. A copy
+// gets the address that it last had, also after a reboot. A new user namespace with those IDs owns the network.
 func (n *Network) AddFor(
-	ctx context.Context, id api.ProcessID, users userns.Range, ports ...api.HostPort,
+	ctx context.Context, id api.ProcessID, service api.ServiceKey, users userns.Range, ports ...api.HostPort,
+) (Endpoint, error) {
+	e, err := n.addAndPublish(ctx, applicant{id, service}, users, ports)
+	if err == nil && service != (api.ServiceKey{}) {
+		err = n.disk.Flush(ctx) // the claim must be on the disk before the address gets into a route table
+	}
+	return e, err
+}
+
+func (n *Network) addAndPublish(
+	ctx context.Context, who applicant, users userns.Range, ports []api.HostPort,
 ) (Endpoint, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	e, err := n.add(ctx, id, users)
+	id := who.process
+	e, err := n.add(ctx, who, users)
+	if err == nil {
+		n.addrs[id] = e.Addr
+		err = n.tellAddresses()
+	}
 	if err == nil {
 		err = n.publish(ctx, id, e.Addr, ports)
 	}
@@ -42,29 +59,33 @@ func (n *Network) AddFor(
 	return e, nil
 }
 
-func (n *Network) add(ctx context.Context, id api.ProcessID, users userns.Range) (Endpoint, error) {
+func (n *Network) add(ctx context.Context, who applicant, users userns.Range) (Endpoint, error) {
+	id := who.process
 	path := filepath.Join(n.namespaces(), string(id))
 	e := Endpoint{NetNS: path, Gateway: n.Gateway(), Hostname: string(id)}
 	// An existing network may be incomplete, because the agent was killed while it created it. If it has an address,
 	// complete it.
 	if addr, err := n.address(path); err == nil && n.finish(path, vethName(id), addr) == nil {
 		e.Addr = addr
+		n.grant(who, addr)
 		return e, nil
 	}
 	if err := n.remove(ctx, id); err != nil {
 		return Endpoint{}, err
 	}
-	addr, err := n.free()
+	addr, err := n.free(who)
 	if err != nil {
 		return Endpoint{}, err
 	}
+	_, reused := n.claims[addr]
+	n.grant(who, addr)
 	if err = createNamespace(path, users); err == nil {
 		err = n.connect(path, vethName(id), addr)
 	}
-	if err != nil {
-		return Endpoint{}, fmt.Errorf("network of process %s: %w", id, err)
+	if err == nil && !reused {
+		err = n.saveLast(addr)
 	}
-	if err := n.saveLast(addr); err != nil {
+	if err != nil {
 		return Endpoint{}, fmt.Errorf("network of process %s: %w", id, err)
 	}
 	e.Addr = addr
@@ -85,7 +106,11 @@ func (n *Network) Remove(ctx context.Context, id api.ProcessID) error {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.removeNamespace(id)
+	if err := n.removeNamespace(id); err != nil {
+		return err
+	}
+	n.release(func(other api.ProcessID) bool { return other == id })
+	return n.tellAddresses()
 }
 
 // remove is Remove for a caller that holds the lock.
@@ -273,9 +298,8 @@ func (n *Network) address(path string) (netip.Addr, error) {
 	return netip.Addr{}, api.Errorf(api.CodeNotFound, "namespace %s has no address in %s", path, n.cfg.Subnet)
 }
 
-// free returns an unused address. It searches from the last assigned one, so that an address is reused as late as
-// possible.
-func (n *Network) free() (netip.Addr, error) {
+// free returns an unused address for a process.
+func (n *Network) free(who applicant) (netip.Addr, error) {
 	used := map[netip.Addr]bool{n.Gateway(): true}
 	known := n.last.IsValid()
 	entries, err := os.ReadDir(n.namespaces())
@@ -292,7 +316,7 @@ func (n *Network) free() (netip.Addr, error) {
 			n.last = a
 		}
 	}
-	return next(n.cfg.Subnet, n.last, used)
+	return n.claims.choose(who, n.cfg.Subnet, n.last, used, time.Now())
 }
 
 // next returns the first unused host address of a subnet after last, and wraps around at the end. The first host

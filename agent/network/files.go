@@ -2,6 +2,7 @@ package network
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -49,6 +50,15 @@ func writeAtomic(file string, doc []byte) error {
 		return err
 	}
 	return os.Rename(tmp, file)
+}
+
+// writeJSON writes a value to a file atomically.
+func writeJSON(file string, value any) error {
+	doc, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	return writeAtomic(file, doc)
 }
 
 // removeFile removes a file. It is no error if there is none.

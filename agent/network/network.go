@@ -21,6 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"slipway/api"
+	"slipway/internal/writebehind"
 )
 
 // Config configures a Network.
@@ -50,6 +51,8 @@ type Config struct {
 	// Dir is the directory for the namespaces, the peers and the last address. It must not survive a reboot, as the
 	// namespaces do not.
 	Dir string
+	// StateDir keeps the peers and the owners of addresses across a reboot; "" keeps nothing.
+	StateDir string
 	// Domain is the search domain of the rack; an app's domain is <app>.<Domain>.
 	Domain string
 	Log    *slog.Logger
@@ -80,6 +83,11 @@ type Network struct {
 	// write, until the next check.
 	listed, generation string
 	tunnel             tunnel
+	claims             claims
+	membership         membership // as last saved
+
+	disk    writebehind.Queue // writes to StateDir
+	unsaved atomic.Bool       // one of those writes has failed
 
 	exempted   string    // the generation of the rules that repairExemption last saw; belongs to Run
 	pathWatch  pathWatch // belongs to Run
@@ -124,6 +132,10 @@ func New(ctx context.Context, cfg Config) (*Network, error) {
 	if err := n.loadPorts(); err != nil {
 		return nil, err
 	}
+	if err := errors.Join(n.restoreMembership(), n.tellAddresses()); err != nil {
+		return nil, fmt.Errorf("network: %w", err)
+	}
+	n.loadClaims()
 	n.loadLast()
 	n.loadDNSPort()
 	n.loadPeers()
@@ -240,7 +252,8 @@ func ipNet(a netip.Addr, bits int) *net.IPNet {
 
 // Close removes everything: namespaces, bridge, overlay, routes and rules. Running processes lose their network.
 func (n *Network) Close(ctx context.Context) error {
-	err := n.Collect(ctx, nil)
+	defer n.disk.Finish()
+	err := errors.Join(n.Collect(ctx, nil), n.removeRouterFiles())
 	if link, missing := netlink.LinkByName(n.bridge); missing == nil {
 		err = errors.Join(err, netlink.LinkDel(link))
 	}
@@ -270,6 +283,7 @@ func (n *Network) Collect(ctx context.Context, known map[api.ProcessID]bool) err
 	for id := range n.ports {
 		there[id] = true
 	}
+	n.release(func(id api.ProcessID) bool { return !known[id] && !there[id] }) // a reboot has removed their networks
 	n.mu.Unlock()
 	var failed error
 	for id, remove := range there {

@@ -115,7 +115,8 @@ func (w *pathWatch) makeRoom(now time.Time) bool {
 // Paths returns what the node knows of the ways to its peers; nil if that is nothing yet.
 func (n *Network) Paths() *api.Paths { return n.pathReport.Load() }
 
-// Unreached returns the subnets of the peers to which the way is broken.
+// Unreached returns the subnets of the peers that small packets reach, but large ones do not. The router finds the
+// peers that nothing reaches, and sooner.
 func (n *Network) Unreached() (subnets []netip.Prefix) {
 	paths := n.Paths()
 	if paths == nil {
@@ -124,7 +125,7 @@ func (n *Network) Unreached() (subnets []netip.Prefix) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, p := range n.peers {
-		if slices.ContainsFunc(paths.Broken, func(b api.BrokenPath) bool { return string(b.To) == p.Node }) {
+		if slices.ContainsFunc(paths.Broken, func(b api.BrokenPath) bool { return string(b.To) == p.Node && b.Size > 0 }) {
 			subnets = append(subnets, p.Subnet)
 		}
 	}

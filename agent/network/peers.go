@@ -39,6 +39,7 @@ func (n *Network) SetPeers(ctx context.Context, peers []Peer) error {
 	}
 	good, refused := n.validPeers(peers)
 	err := errors.Join(n.saveEncryption(), n.savePeers(good), n.reconcile(ctx))
+	n.saveMembership()
 	if err != nil {
 		err = api.Errorf(api.CodeUnavailable, "other nodes not reached: %w", err)
 	}

@@ -17,6 +17,7 @@ const (
 // down loses its routes. It checks after each change of IPv4 routes, and every 10 seconds. It also tests which peers
 // need the overlay and which are out of reach, and follows the sessions of WireGuard.
 func (n *Network) Run(ctx context.Context) error {
+	defer n.disk.Finish()
 	changed, stop := n.watch()
 	defer func() { stop() }()
 	timer := time.NewTimer(repairSoon)
@@ -92,6 +93,7 @@ func (n *Network) repair(ctx context.Context) {
 	err = errors.Join(err, n.repairExemption(ctx))
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	n.rememberAgain()
 	if n.cfg.Cluster.IsValid() {
 		err = errors.Join(err, n.reroute())
 	} else {

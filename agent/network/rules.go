@@ -23,7 +23,8 @@ import (
 // otherwise that a part of the path has a smaller MTU than the bridge.
 //
 // Addresses cannot be spoofed: the bridge accepts only packets from the node's subnet, and no other link accepts
-// those. From other machines, the gateway address accepts only replies. No process can write a packet of the overlay.
+// those. From other machines, the gateway address accepts only replies and the probes of routers. No process can write
+// a packet of the overlay.
 func (n *Network) rules() string {
 	sets, input, forward, nat := n.peerRules()
 	names, namesInput := n.dnsRules()
@@ -115,7 +116,7 @@ func (n *Network) peerRules() (sets, input, forward, nat string) {
 ` + encryption
 	// Overlay packets are recognised by their VNI, 12 bytes after the start of the UDP header.
 	input = `		udp dport UDPPORT @th,96,24 VNI ip saddr != @hosts drop
-		iifname OVERLAY ct state established,related accept
+` + n.probeRules() + `		iifname OVERLAY ct state established,related accept
 		iifname OVERLAY drop
 		ip saddr CLUSTER ct state established,related accept
 		ip saddr CLUSTER drop
