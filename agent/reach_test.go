@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"slipway/agent/router/peers"
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/e2e/await"
@@ -103,4 +104,27 @@ func TestAFrozenStoreHoldsUpNoTable(t *testing.T) {
 			return fmt.Sprint(status.Version), status.Version == version
 		})
 	}
+}
+
+func TestAVerdictEndsWithItsRouter(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := &reach{newest: func() *uint64 { return nil }, unreached: make(chan []netip.Prefix, 1)}
+		r.verdict.Store(&peers.Verdict{})
+		r.ask = func(_ context.Context, after uint64, _ *uint64) (peers.Verdict, error) {
+			if after != 0 || !r.heard.IsZero() {
+				return peers.Verdict{}, api.Errorf(api.CodeUnavailable, "the router is down")
+			}
+			return peers.Verdict{Revision: 1, Reaches: []api.NodeID{"b"}, Unreached: []netip.Prefix{{}}}, nil
+		}
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		began := time.Now()
+		go r.follow(ctx, true)
+		if avoided := <-r.unreached; len(avoided) != 1 || !r.reaches("b") {
+			t.Errorf("with a router, the verdict is %+v", r.verdict.Load())
+		}
+		if avoided := <-r.unreached; len(avoided) != 0 || r.reaches("b") || time.Since(began) < verdictFor {
+			t.Errorf("after %s without a router, the verdict is %+v", time.Since(began), r.verdict.Load())
+		}
+	})
 }

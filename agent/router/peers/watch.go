@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// roundEvery is how often peers are probed while they answer, and retryEvery how often an unanswered probe is repeated.
+	// roundEvery is how often peers are probed while they answer, and retryEvery how often while they do not.
 	roundEvery, retryEvery = time.Second, 100 * time.Millisecond
 	// triesMax is how many probes in a row a peer may leave unanswered. The watch counts probes and not seconds, so a
 	// router that was paused does not mistake that for the silence of others.
