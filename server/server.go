@@ -265,7 +265,8 @@ func (s *Server) openServices() (err error) {
 	s.dispatch = dispatch.New(dispatch.Config{
 		Store: s.store, Secrets: processSecrets{secrets, s.authority},
 		Sources: nodeFiles{sourceFiles{s.sources, s}}, Now: time.Now, Log: s.cfg.Log,
-		Authorize: auth.AuthorizeNode, Issue: s.authority.issue, Leader: s.leaderAddr,
+		ConfirmedView: s.store.Linearizable,
+		Authorize:     auth.AuthorizeNode, Issue: s.authority.issue, Leader: s.leaderAddr,
 		Leaving:    func(v *state.View, n *api.Node) (string, error) { return s.control.Leaving(v, n) },
 		Servers:    func() *pb.Servers { return serverAddresses(s.store.View(), s.leaderID()) },
 		StickyKeys: func() [][]byte { return s.keyring.Derive("session cookies") },

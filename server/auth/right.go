@@ -18,6 +18,7 @@ func rules() map[string]calls.Rule {
 		agents + "GetCertificate":   node,
 		agents + "FetchSource":      node,
 		agents + "ShutDown":         node,
+		agents + "RenewLease":       node,
 
 		machines + "Join":             {Right: calls.Anyone}, // Join checks the join token itself
 		machines + "HintGit":          {Right: calls.Anyone}, // HintGit checks its proof itself

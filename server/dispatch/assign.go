@@ -45,7 +45,7 @@ func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, er
 		Purge: app.Deleting && v.PurgesVolumesOnDelete(), Volumes: app.Volumes, Process: p.ID, App: p.App, Service: p.Service,
 		Kind: p.Kind, Slot: p.Slot, Release: p.Release,
 		Attempt: p.Attempt, Desired: p.Desired, Ask: p.Ask, Grant: p.Grant, Run: p.Run,
-		NoMail: app.BlocksMail() || p.Rehearses() != "", Exclusive: v.Exclusive(p),
+		NoMail: app.BlocksMail() || p.Rehearses() != "", Exclusive: v.Exclusive(p), Replicated: replicated(v, p),
 	}
 	if p.Kind == api.KindBuild {
 		return buildAssignment(v, p, a, open)

@@ -51,6 +51,8 @@ type Config struct {
 	Issue func(hosts ...string) ([]byte, error)
 	// Leaving says what the drain of a node can still take off it; "" for nothing.
 	Leaving func(*state.View, *api.Node) (string, error)
+	// ConfirmedView returns the state after a majority has confirmed that this server still leads.
+	ConfirmedView func(context.Context) (*state.View, error)
 	// Authorize returns an error if the caller in ctx may not act for node. With "", the caller may be any node.
 	Authorize func(ctx context.Context, node api.NodeID) error
 }
@@ -193,7 +195,7 @@ func (s *Server) Register(ctx context.Context, r *pb.RegisterRequest) (*pb.Regis
 	if err := s.refuseTwin(ctx, node); err != nil {
 		return nil, pb.Error(err)
 	}
-	if err := s.register(ctx, node); err != nil {
+	if err := s.register(ctx, node, r.Revived); err != nil {
 		return nil, pb.Error(err)
 	}
 	if node.Problem == "" { // an agent that cannot start does not keep its node alive
@@ -213,11 +215,18 @@ func (s *Server) Register(ctx context.Context, r *pb.RegisterRequest) (*pb.Regis
 const heartbeatEvery = 5 * time.Second
 
 // register stores a node, unless its record is already up to date. All nodes register when the leader changes.
-func (s *Server) register(ctx context.Context, node api.Node) error {
-	if s.cfg.Store.View().Registered(node) {
+func (s *Server) register(ctx context.Context, node api.Node, revived []string) error {
+	v := s.cfg.Store.View()
+	if v.Registered(node) {
 		return nil
 	}
-	_, err := term.Propose(ctx, s.cfg.Store, s.entry(node.ID, state.RegisterNode{Node: node}))
+	cmd := state.RegisterNode{Node: node}
+	for p := range v.ProcessesOn(node.ID) {
+		if v.Format() >= state.FormatV05 && slices.Contains(revived, string(p.ID)) {
+			cmd.Revived = append(cmd.Revived, p.ID)
+		}
+	}
+	_, err := term.Propose(ctx, s.cfg.Store, s.entry(node.ID, cmd))
 	return err
 }
 
@@ -390,13 +399,17 @@ func (s *Server) heartbeat(ctx context.Context, c *session, doc []byte) error {
 // statuses makes reports durable and acknowledges them.
 func (s *Server) statuses(ctx context.Context, c *session, m *pb.Statuses) error {
 	update := state.UpdateProcesses{Node: c.node, Statuses: make(processes.Reports, 0, len(m.Process))}
-	older := s.cfg.Store.View().Format() < state.FormatOperations
+	format := s.cfg.Store.View().Format()
 	for id, doc := range m.Process {
 		status, err := readStatus(doc)
 		if err != nil {
 			return err
 		}
-		if older {
+		if format < state.FormatV05 {
+			status.NodeFault = false
+			status.Restarts = 0
+		}
+		if format < state.FormatOperations {
 			status.NoVolume, status.Kills = false, 0 // its message says the same
 			status.Seen = nil
 		}
