@@ -202,8 +202,10 @@ func (d *drain) finish(now time.Time) {
 	var open []*source
 	for name, list := range d.sources {
 		alone := len(list) == 1
+		// Until the agent has closed its own log of a process, it may restart the process, whose output then continues.
+		supervised := slices.ContainsFunc(list, func(s *source) bool { return s.System && s.reader.Seq() > 0 && !s.ended })
 		d.sources[name] = slices.DeleteFunc(list, func(s *source) bool {
-			if !s.complete(alone, now) {
+			if supervised || !s.complete(alone, now) {
 				open = append(open, s)
 				return false
 			}

@@ -368,3 +368,27 @@ func TestTheSpoolIsBounded(t *testing.T) {
 		})
 	}
 }
+
+func TestOutputAfterARestartInPlaceIsSent(t *testing.T) {
+	f := files{t.TempDir()}
+	virtual.Test(t, func(t *testing.T) {
+		r := &receiver{got: map[api.ProcessID][]uint64{}}
+		_, stop := start(t, f, r, time.Now())
+		system, err := logfmt.NewWriter(filepath.Join(f.root, "pa", "system"), 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer system.Close(true)
+		system.Write(logfmt.Stdout, time.Now(), []byte("running\n"))
+		for range 2 {
+			w := f.writer(t, "pa", 0)
+			w.Write(logfmt.Stdout, time.Now(), []byte("hello\n"))
+			w.Close(true)
+			time.Sleep(2 * time.Minute) // virtual time
+		}
+		stop()
+		if len(r.got["pa"]) != 2 {
+			t.Errorf("of the lines of two containers, %v arrived", r.got["pa"])
+		}
+	})
+}
