@@ -36,6 +36,7 @@ func (a *Agent) adopt(ctx context.Context) error {
 		known[id] = true
 		a.adoptOne(ctx, records[id], there)
 	}
+	a.forgetLeases(known)
 	if a.cfg.Collect != nil {
 		a.cfg.Collect(ctx, known)
 	}
@@ -45,6 +46,16 @@ func (a *Agent) adopt(ctx context.Context) error {
 // adoptOne starts the supervisor of a stored process from its current state.
 func (a *Agent) adoptOne(ctx context.Context, r record, there map[api.ProcessID]runtime.Container) {
 	l := adopted(r, there, a.now())
+	if len(r.Sealed) > 0 {
+		if err := a.store.secrets.unseal(&r); err != nil {
+			a.log.Warn("process cannot restart until a server answers", "process", r.Assignment.Process, "err", err)
+		} else {
+			l.NoSecrets = false
+		}
+	}
+	if l.Revived {
+		a.noteRevived(r.Assignment.Process)
+	}
 	if !l.Clean {
 		a.engine.Adopt(&r.Assignment)
 	}
@@ -61,12 +72,17 @@ func adopted(r record, there map[api.ProcessID]runtime.Container, now time.Time)
 	l := r.Local
 	l.NoSecrets = true
 	c, exists := there[r.Assignment.Process]
+	if l.Status.State == api.StateRunning && (!exists || c.State == runtime.ContainerLost) {
+		l.Rebooted, l.Revived = true, false
+	}
+	// The previous agent ended in the middle of a restart. Whether that may go on is decided anew.
+	interrupted := l.Status.State == api.StateRunning && (l.Rebooted && !l.Task || c.State == runtime.ContainerCreated)
 	switch {
 	case l.Status.State.Ended():
 	case r.Assignment.Kind == api.KindBuild: // it ended with the previous agent, and begins again
 		l.Failures, l.Failed, l.FailedAt, l.Error = l.Failures+1, ActBuild, now, "the agent of its node ended while it ran"
 	case l.Exit != nil: // saved before EndOutput, after which the engine may not know it
-	case !exists && l.Task:
+	case !exists && l.Task, interrupted:
 		l.Exit = &Exit{Code: runtime.ExitLost, At: now, Lost: true}
 	case !exists, !l.Container && !l.Task:
 		// The previous agent was killed while it created the container, or before it saved the address. The process

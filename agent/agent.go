@@ -98,6 +98,8 @@ type Config struct {
 	Nodes func([]*pb.Peer)
 	// Reaches reports, without waiting, whether a node that the leader does not hear answers this one. It may be nil.
 	Reaches func(api.NodeID) bool
+	// Leases has defaults for a node without a guard.
+	Leases Leases
 	// Attaching is called before the first session; may be nil.
 	Attaching func()
 	// Collect receives all processes that the node knows, at start and every collectEvery, and removes what belongs to
@@ -124,6 +126,7 @@ type Agent struct {
 	engine *containers.Engine
 	files  *files.Node
 	strays *strayKeeper
+	leases leaseKeeper
 	now    func() time.Time
 	log    *slog.Logger
 
@@ -156,11 +159,15 @@ type Agent struct {
 	// closed is set when the machine shuts down: no assignment counts any more.
 	closed           atomic.Bool
 	detach, detached chan struct{}
+	// halting is set before closed if no leader takes part in the shutdown.
+	halting atomic.Bool
 
 	mu             sync.Mutex
 	supervisors    map[api.ProcessID]*supervisor
 	assigned       map[api.ProcessID]api.Assignment
 	states         map[api.ProcessID]api.ProcessStatus // last reported
+	revived        map[string]bool                     // IDs of the copies that came back after a reboot
+	abortRegister  func()                              // ends a registration that lacks one of them
 	router         *api.RouterStatus
 	disk           *api.Disk
 	writing        time.Time             // since when a write of tryDisk has not ended
@@ -219,6 +226,8 @@ func New(cfg Config) (*Agent, error) {
 	a.strays = &strayKeeper{store: strays.Store(filepath.Join(cfg.Dir, "strays")), dirs: cfg.Disks.LayerDirs, log: cfg.Log}
 	a.files = files.New(files.Config{Dir: filepath.Join(cfg.Dir, "volumes"), Freezer: cfg.Runtime, Users: a.usersOf,
 		Starting: a.isStarting, Pull: a.pull, Strays: a.strays.store})
+	a.leases = newLeaseKeeper(cfg)
+	a.revived = map[string]bool{}
 	a.meter = newMeter(cfg.Runtime, a.running)
 	a.meter.callers = a.callersOf
 	if cfg.Metrics != nil {
@@ -258,6 +267,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	}
 	w := &worker{agent: a, conn: a.cfg.Server, reports: a.reports}
 	wg.Go(func() { a.keepSessions(ctx, w) })
+	wg.Go(func() { a.keepLeases(ctx) })
 	wg.Go(func() { a.follow(ctx, events) })
 	wg.Go(func() { a.reconcile(ctx) })
 	wg.Go(func() { a.meter.run(ctx) })

@@ -20,9 +20,9 @@ func secretive() *api.Assignment {
 	}
 }
 
-// TestSecretsAreNotStored: the agent's store contains the paths of a process's files, but no secrets. When the agent
-// gets an assignment without secrets, it keeps those that it has in memory.
-func TestSecretsAreNotStored(t *testing.T) {
+// TestStoredAssignmentsHaveNoSecrets: they contain the paths of a process's files, but not their contents. When the
+// agent gets an assignment without secrets, it keeps those that it has in memory.
+func TestStoredAssignmentsHaveNoSecrets(t *testing.T) {
 	dir := t.TempDir()
 	s, err := openStore(dir)
 	if err != nil {

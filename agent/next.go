@@ -36,10 +36,14 @@ const (
 	ActPrepare
 	// ActPostStart runs the postStart command.
 	ActPostStart
+	// ActRestart removes the container of a copy that restarts in place, and nothing else. Restarted gives the result.
+	ActRestart
+	// ActPark leaves a stopped copy in the store, for the agent that runs after the reboot.
+	ActPark
 )
 
 var actionNames = [...]string{"none", "pull", "create", "start", "build", "term", "kill", "clean",
-	"forget", "prepare", "post-start"}
+	"forget", "prepare", "post-start", "restart", "park"}
 
 // String returns the action's name.
 func (a Action) String() string { return actionNames[a] }
@@ -79,9 +83,25 @@ type Local struct {
 	Clean bool `json:"clean,omitempty"`
 	// Unwanted: the newest assignment set no longer contains the process.
 	Unwanted bool `json:"unwanted,omitempty"`
-	// NoSecrets: the assignment comes from the store, which has no secrets. Nothing is created from it until the servers
+	// NoSecrets: the assignment comes from the store, without its secrets. Nothing is created from it until the servers
 	// have sent it again.
 	NoSecrets bool `json:"-"`
+	// Lease is what the leader has granted.
+	Lease Lease `json:"-"`
+	// Unanswered is since when the node has been waiting for the leader; zero once the leader has answered.
+	Unanswered time.Time `json:"-"`
+	// Evicted means that the node has decided to end the process, and must not restart it.
+	Evicted bool `json:"evicted,omitempty"`
+	// Halting means that the machine shuts down while no leader answers.
+	Halting bool `json:"-"`
+	// Rebooted means that the container was gone when the agent started. Revived means that the copy has restarted since.
+	Rebooted bool `json:"-"`
+	Revived  bool `json:"revived,omitempty"`
+	// Restarting means that the present container is not the first. RestartedAt is when the last one was removed, and
+	// Streak counts the restarts that came soon after another.
+	Restarting  bool      `json:"restarting,omitempty"`
+	RestartedAt time.Time `json:"-"`
+	Streak      int       `json:"-"`
 }
 
 // Exit describes how a main process ended.
@@ -120,20 +140,37 @@ func tries(code api.Code) int {
 // same action, whatever happened before. The returned Local differs from l only in its status. wake is when to call
 // Next again if nothing changes; zero for never.
 func Next(want *api.Assignment, l Local, now time.Time) (act Action, next Local, wake time.Time) {
+	act, next, wake = decide(want, l, now)
+	if now.Before(l.Lease.Until) && !next.Status.State.Ended() {
+		wake = earlier(wake, l.Lease.Until)
+	}
+	return act, next, wake
+}
+
+func decide(want *api.Assignment, l Local, now time.Time) (Action, Local, time.Time) {
 	switch {
 	case l.Status.State.Ended():
 		return afterEnd(l, now)
 	case want.Kind == api.KindPurge && !l.Clean: // once it has ended, new data may use the directory
 		return cleaning(l, now)
+	case l.lapsed(now):
+		return lapsing(want, l, now)
+	case l.Halting:
+		return parking(want, l, now)
+	case !l.Unanswered.IsZero() && needsRestart(want, l, now):
+		return restarting(want, l, now)
 	case l.Exit != nil:
 		return ActNone, exited(want, l), now
 	case want.Desired == api.DesiredStop || l.Unwanted || l.StopReason != "":
 		return stopping(want, l, now)
-	case l.Failures > 0 && (l.Fatal || l.Failures >= tries(l.Code)):
+	case l.outOfTries():
 		return ActNone, failed(l, now), now
 	}
 	return starting(want, l, now)
 }
+
+// outOfTries reports whether an action has failed for the last time.
+func (l *Local) outOfTries() bool { return l.Failures > 0 && (l.Fatal || l.Failures >= tries(l.Code)) }
 
 // afterEnd returns the next cleanup action for a process that has ended.
 func afterEnd(l Local, now time.Time) (Action, Local, time.Time) {
@@ -219,7 +256,12 @@ func stopping(want *api.Assignment, l Local, now time.Time) (Action, Local, time
 		return ActNone, l, now
 	}
 	l.Status.State = api.StateStopping
-	kill := l.TermAt.Add(want.Spec.Grace)
+	return signalling(want, l, now)
+}
+
+// signalling sends the stop signal, and SIGKILL after the grace period.
+func signalling(want *api.Assignment, l Local, now time.Time) (Action, Local, time.Time) {
+	kill := killTime(want, l)
 	switch {
 	case l.TermAt.IsZero():
 		return ActTerm, l, time.Time{}
@@ -256,17 +298,14 @@ func starting(want *api.Assignment, l Local, now time.Time) (Action, Local, time
 	case !l.Image:
 		l.Status.State = max(l.Status.State, api.StatePulling) // a restarted agent pulls again
 		return ActPull, l, time.Time{}
-	case !l.Container && l.NoSecrets:
+	case !l.Container && l.NoSecrets, !l.Task && l.Lease.Awaited:
 		return ActNone, l, time.Time{}
 	case !l.Container && !l.Prepared && want.Spec.InitContainer != nil:
-		l.Status.State, l.Status.Message = api.StateStarting, "its init container runs"
-		return ActPrepare, l, time.Time{}
+		return ActPrepare, asStarting(l, "its init container runs"), time.Time{}
 	case !l.Container:
-		l.Status.State, l.Status.Message = api.StateStarting, ""
-		return ActCreate, l, time.Time{}
+		return ActCreate, asStarting(l, ""), time.Time{}
 	case !l.Task:
-		l.Status.State = api.StateStarting
-		return ActStart, l, time.Time{}
+		return ActStart, asStarting(l, l.Status.Message), time.Time{}
 	case needsPostStart(want, l) && l.NoSecrets:
 		return ActNone, l, time.Time{}
 	case needsPostStart(want, l):
@@ -279,9 +318,18 @@ func starting(want *api.Assignment, l Local, now time.Time) (Action, Local, time
 	return ActNone, l, limit(want, l)
 }
 
+// asStarting sets the status of a process that starts. A copy that restarts in place keeps its status.
+func asStarting(l Local, message string) Local {
+	if !l.Restarting {
+		l.Status.State, l.Status.Message = api.StateStarting, message
+	}
+	return l
+}
+
 // needsPostStart reports whether the postStart command must still run before the process counts as running.
 func needsPostStart(want *api.Assignment, l Local) bool {
-	return !l.PostStart && l.Status.State < api.StateRunning && slices.Contains(want.Spec.Moments, api.MomentPostStart)
+	starts := l.Status.State < api.StateRunning || l.Restarting
+	return !l.PostStart && starts && slices.Contains(want.Spec.Moments, api.MomentPostStart)
 }
 
 // limit returns when a run reaches its time limit; zero if it has none.

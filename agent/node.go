@@ -74,6 +74,8 @@ type Options struct {
 	// Attributes are what else is known of the machine, and Ending receives why it ends soon. Both may be nil.
 	Attributes map[string]string
 	Ending     <-chan string
+	// Leases says where leases are kept, and how their guard is started.
+	Leases Leases
 	// Attaching is called before the first session with a server; may be nil.
 	Attaching func()
 	// Metrics is where the node registers its metrics; nil for nowhere.
@@ -203,7 +205,7 @@ func OpenNode(ctx context.Context, o Options) (*Node, error) {
 		Observer: w, Builder: builds, WireGuard: n.network.WireGuard, Paths: n.network.Paths,
 		Floating: o.floating(n.reach.outdated), Nodes: n.reach.setNodes, Reaches: n.reach.reaches,
 		Servers:   n.reach.takeServers(o.Servers),
-		Unreached: n.network.Unreached, Attaching: o.Attaching,
+		Unreached: n.network.Unreached, Attaching: o.Attaching, Leases: o.Leases,
 		Networks: processNetworks{n.network, n.locals, n}, Isolation: n.firewall, Logs: n.logs, Disks: disks,
 		Ingress: o.Ingress, Streams: &sessions{runtime: o.Runtime, logs: n.logs, drains: n.drains,
 			history: n.history, observer: w},

@@ -16,13 +16,14 @@ func (a *Agent) spawn(ctx context.Context, as api.Assignment, l Local) {
 		id: as.Process, engine: a.engine, observe: a.cfg.Observer, build: a.cfg.Builder, strays: a.strays,
 		save: a.store.save, report: a.report, recordAction: a.metrics.recordAction, log: a.log, now: a.now,
 		updates: make(chan assignmentUpdate, 1), exits: make(chan Exit, 1), stopReasons: make(chan string, 1),
-		kills: make(chan time.Time, 1), addresses: make(chan string, 1),
+		kills: make(chan time.Time, 1), addresses: make(chan string, 1), renewed: make(chan struct{}, 1),
+		leases: a.leases, ask: a.reports.ask, revived: a.noteRevived, atFault: a.nodeAtFault, halting: &a.halting,
 	}
 	a.mu.Lock()
 	a.supervisors[as.Process], a.assigned[as.Process] = s, as
 	a.mu.Unlock()
 	a.spawned.Go(func() {
-		s.run(ctx, &as, l)
+		parked := s.run(ctx, &as, l)
 		if ctx.Err() != nil {
 			return
 		}
@@ -30,7 +31,14 @@ func (a *Agent) spawn(ctx context.Context, as api.Assignment, l Local) {
 		delete(a.supervisors, as.Process)
 		delete(a.assigned, as.Process)
 		delete(a.states, as.Process)
+		delete(a.revived, string(as.Process))
 		a.mu.Unlock()
+		if parked {
+			return
+		}
+		if needsConsent(&as) {
+			a.forgetLease(as.Process)
+		}
 		a.cfg.Logs.CloseSystem(as.Process)
 		if err := a.store.forget(as.Process); err != nil {
 			a.log.Error("process not forgotten", "process", as.Process, "err", err)
@@ -65,7 +73,8 @@ func (a *Agent) reconcile(ctx context.Context) {
 			a.collectImages(ctx)
 		case <-collect.C:
 			a.collectImages(ctx)
-			if a.cfg.Collect != nil {
+			a.forgetLeases(a.known())
+			if a.cfg.Collect != nil && !a.halting.Load() { // parked copies keep their addresses
 				a.cfg.Collect(ctx, a.known())
 			}
 		}

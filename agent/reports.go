@@ -15,6 +15,7 @@ type reports struct {
 	seq            uint64
 	pending        map[api.ProcessID]api.ProcessReport // to send
 	unacknowledged map[api.ProcessID]sentStatus        // sent, not acknowledged
+	questions      map[api.ProcessID]question
 }
 
 type sentStatus struct {
@@ -22,9 +23,15 @@ type sentStatus struct {
 	status api.ProcessReport
 }
 
+// question waits for the acknowledgement of the batch seq, or of a later one.
+type question struct {
+	seq      uint64
+	answered chan struct{}
+}
+
 func newReports() *reports {
 	return &reports{wake: make(chan struct{}, 1), pending: map[api.ProcessID]api.ProcessReport{},
-		unacknowledged: map[api.ProcessID]sentStatus{}}
+		unacknowledged: map[api.ProcessID]sentStatus{}, questions: map[api.ProcessID]question{}}
 }
 
 // add queues a status, in place of an older one of the same process.
@@ -35,6 +42,28 @@ func (r *reports) add(id api.ProcessID, s api.ProcessReport) {
 	select {
 	case r.wake <- struct{}{}:
 	default:
+	}
+}
+
+// ask queues a status, and returns a channel that is closed when the leader acknowledges anything sent from now on.
+func (r *reports) ask(id api.ProcessID, s api.ProcessReport) <-chan struct{} {
+	r.mu.Lock()
+	q := question{seq: r.seq + 1, answered: make(chan struct{})}
+	r.questions[id] = q
+	r.mu.Unlock()
+	r.add(id, s)
+	return q.answered
+}
+
+// answer closes the questions up to seq.
+func (r *reports) answer(seq uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for id, q := range r.questions {
+		if q.seq <= seq {
+			close(q.answered)
+			delete(r.questions, id)
+		}
 	}
 }
 
@@ -56,6 +85,7 @@ func (r *reports) take() (uint64, map[api.ProcessID]api.ProcessReport) {
 
 // acknowledge drops the statuses up to seq: they are durable on the servers.
 func (r *reports) acknowledge(seq uint64) {
+	r.answer(seq)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for id, f := range r.unacknowledged {

@@ -18,10 +18,13 @@ const (
 )
 
 // ShutDown drains the node, because its machine shuts down, and stops what is left with its own signal and grace. That
-// works without servers too. The agent then has no session any more, and should end.
+// works without servers too: stateless copies then stay in the store, to come back after the reboot. Afterwards the
+// agent has no session any more, and should end.
 func (a *Agent) ShutDown(ctx context.Context) {
 	if a.await(ctx, pb.ShutDownRequest_DRAIN, drainMax) {
 		a.await(ctx, pb.ShutDownRequest_STOP, stopMax)
+	} else {
+		a.halting.Store(true)
 	}
 	a.closed.Store(true)
 	a.assign(api.AssignmentSet{})

@@ -25,7 +25,7 @@ type leaderConn interface {
 
 // StandIn keeps the session of a node whose agent was stopped in order, for at most StandInMax. So the servers do not
 // replace its processes, which run on, and still notice at once if the machine fails. It never registers the node, and
-// so cannot bring back one that was given up.
+// so cannot bring back one that was given up. The node stays ready, so its lease guard can renew the leases.
 func StandIn(ctx context.Context, server leaderConn, node api.NodeID) {
 	ctx, cancel := context.WithTimeout(ctx, StandInMax)
 	defer cancel()

@@ -22,7 +22,7 @@ import (
 //	node       → proof         the secret with which it joins again, created once
 //	node       → cluster       the rack that the node belongs to
 //	node       → disk          disk{size of the file system, the rack's share of it}
-//	processes  → <process ID>  record{Assignment without secrets, Local}
+//	processes  → <process ID>  record{Assignment without secrets, Local, encrypted secrets}
 //	routes     → table         the newest route table
 //	routes     → names         the newest addresses for DNS, as JSON
 var (
@@ -35,12 +35,17 @@ var (
 const storeFile = "agent.db"
 
 // store holds what an agent needs after a restart.
-type store struct{ db *bbolt.DB }
+type store struct {
+	db      *bbolt.DB
+	secrets sealer
+}
 
 // record is one process in the store.
 type record struct {
 	Assignment api.Assignment `json:"assignment"`
 	Local      Local          `json:"local"`
+	// Sealed has the secrets of a copy that may be restarted in place. Older agents ignore it, and drop it.
+	Sealed []byte `json:"sealed,omitempty"`
 }
 
 // batchDelay is how long a write waits for others to share its fsync.
@@ -68,7 +73,7 @@ func openStore(dir string) (*store, error) {
 		db.Close()
 		return nil, err
 	}
-	return &store{db: db}, nil
+	return &store{db: db, secrets: sealer{path: filepath.Join(dir, secretsKeyFile)}}, nil
 }
 
 func (s *store) close() error { return s.db.Close() }
@@ -185,8 +190,7 @@ func (s *store) disk(total, free api.Bytes) (capacity api.Bytes, err error) {
 	return capacity, nil
 }
 
-// save stores a process without its secrets. A process that has not been created yet receives them from the servers
-// again.
+// save stores a process. Its secrets are left out, unless it may be restarted in place: then they are encrypted.
 func (s *store) save(id api.ProcessID, a *api.Assignment, l Local) error {
 	plain := a.WithSecretsOf(&api.Assignment{})
 	if plain.Build != nil {
@@ -194,12 +198,17 @@ func (s *store) save(id api.ProcessID, a *api.Assignment, l Local) error {
 		build.Args, build.Options.Args, build.Registries = nil, nil, nil
 		plain.Build = &build
 	}
-	doc, err := json.Marshal(record{Assignment: plain, Local: l})
+	r := record{Assignment: plain, Local: l}
+	var unsealed error // the rest is saved anyway
+	if restartable(a, l) {
+		r.Sealed, unsealed = s.secrets.seal(a)
+	}
+	doc, err := json.Marshal(r)
 	if err != nil {
 		return fmt.Errorf("save process %s: %w", id, err)
 	}
 	err = s.db.Batch(func(tx *bbolt.Tx) error { return tx.Bucket(bucketProcesses).Put([]byte(id), doc) })
-	if err != nil {
+	if err := errors.Join(err, unsealed); err != nil {
 		return fmt.Errorf("save process %s: %w", id, err)
 	}
 	return nil

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"reflect"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -37,6 +39,8 @@ type engine interface {
 	StopSignal(ctx context.Context, a *api.Assignment) syscall.Signal
 	// Ready records on the node that a process is healthy.
 	Ready(a *api.Assignment) error
+	// Discard removes only the container, so that Create can make a new one at the same address.
+	Discard(ctx context.Context, a *api.Assignment) error
 	// Remove releases everything that the process held.
 	Remove(ctx context.Context, a *api.Assignment) error
 }
@@ -89,11 +93,21 @@ type supervisor struct {
 	log          *slog.Logger
 	now          func() time.Time
 
+	leases leaseKeeper
+	// ask sends a report, and returns a channel that is closed when the leader has answered. revived is told of a copy
+	// that comes back after a reboot. atFault tests the node's engine and disk. All may be nil.
+	ask     func(api.ProcessID, api.ProcessReport) <-chan struct{}
+	revived func(api.ProcessID)
+	atFault func(context.Context) bool
+	// halting is set when the machine shuts down while no leader answers; may be nil.
+	halting *atomic.Bool
+
 	updates     chan assignmentUpdate // newest assignment; capacity 1, older ones are replaced
 	exits       chan Exit             // from the engine; capacity 1, a process ends once
 	stopReasons chan string
 	kills       chan time.Time // when the kernel killed a part of the process; capacity 1
 	addresses   chan string    // that of its network, before it has a container; capacity 1
+	renewed     chan struct{}  // its lease may have changed; capacity 1
 }
 
 // assignmentUpdate is the assignment of the process in the newest set.
@@ -133,64 +147,96 @@ type loopState struct {
 	unsearch      context.CancelFunc // nil while nobody looks for strays
 	strayUpdates  chan []api.Stray
 	wg            sync.WaitGroup
+
+	writes      writes
+	evidence    <-chan Evidence // for a failed check; nil unless it is being gathered
+	answered    <-chan struct{} // from ask; nil unless a question is open
+	consulted   bool            // the leader was asked about the present failure
+	lastExit    time.Time       // of the container before a restart; the engine may repeat that event
+	leaseAsked  bool
+	signalNoted bool // the lease guard knows the stop signal
 }
 
-// run executes actions until the process is forgotten or ctx ends. Containers keep running when ctx ends: the next
-// agent adopts them.
-func (s *supervisor) run(ctx context.Context, a *api.Assignment, l Local) {
+// run executes actions until the process is forgotten or parked, or ctx ends. Containers keep running when ctx ends:
+// the next agent adopts them.
+func (s *supervisor) run(ctx context.Context, a *api.Assignment, l Local) (parked bool) {
 	ctx, stop := context.WithCancel(ctx)
 	f := &loopState{supervisor: s, want: a, local: l, results: make(chan actionResult, 1),
 		healthUpdates: make(chan HealthStatus, 1), strayUpdates: make(chan []api.Stray, 1)}
 	defer f.wg.Wait()
+	defer f.flush()
 	defer stop()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
+		f.readLease(ctx)
+		f.consult()
 		act, next, wake := Next(f.want, f.local, s.now())
-		f.watch(ctx) // first, because saveAndReport waits for the disk
+		f.watch(ctx)
 		f.search(ctx)
-		if act == ActCreate || act == ActBuild {
-			f.begin(ctx, act) // first too: an agent that does not know a container removes it
-		}
-		if !reflect.DeepEqual(next, f.local) || !reflect.DeepEqual(next.report(), f.reported) {
-			f.local = s.saveAndReport(ctx, f.want, f.local, next)
-			f.reported = f.local.report()
-		}
-		if act == ActForget {
-			return
+		f.publish(ctx, next)
+		if act == ActForget || act == ActPark {
+			return act == ActPark
 		}
 		f.begin(ctx, act)
 		if !wake.IsZero() {
 			timer.Reset(max(0, wake.Sub(s.now())))
 		}
-		select {
-		case <-ctx.Done():
-			return
-		case w := <-s.updates:
-			f.setAssignment(w)
-		case e := <-s.exits:
-			f.local = s.recordExit(f.local, e)
-		case reason := <-s.stopReasons:
-			if f.local.StopReason == "" {
-				f.local.StopReason = reason
-			}
-		case addr := <-s.addresses:
-			f.announce(addr)
-		case at := <-s.kills:
-			f.local = s.recordKill(f.want, f.local, at)
-		case found := <-f.healthUpdates:
-			f.local = s.recordHealth(ctx, f.want, f.local, found)
-		case found := <-f.strayUpdates:
-			if f.local.Exit == nil {
-				f.local.Seen = seenWith(f.local.Seen, func(seen *api.Seen) { seen.Strays = found })
-			}
-		case r := <-f.results:
-			f.cancelAction()
-			f.acting = ActNone
-			f.local = s.recordResult(f.want, f.local, r)
-		case <-timer.C:
-			f.expire()
+		if f.await(ctx, timer.C); ctx.Err() != nil {
+			return false
 		}
+	}
+}
+
+// await waits for one event, and records it.
+func (f *loopState) await(ctx context.Context, wake <-chan time.Time) {
+	select {
+	case <-ctx.Done():
+	case w := <-f.updates:
+		f.setAssignment(w)
+	case e := <-f.exits:
+		if f.lastExit.IsZero() || !e.At.Equal(f.lastExit) {
+			f.local = f.recordExit(f.local, e)
+		}
+	case reason := <-f.stopReasons:
+		f.local.Evicted, f.local.StopReason = true, cmp.Or(f.local.StopReason, reason)
+	case addr := <-f.addresses:
+		f.announce(addr)
+	case at := <-f.kills:
+		f.recordKill(at)
+	case found := <-f.healthUpdates:
+		f.recordHealth(ctx, found)
+	case ev := <-f.evidence:
+		f.recordEvidence(ev)
+	case found := <-f.strayUpdates:
+		if f.local.Exit == nil {
+			f.local.Seen = seenWith(f.local.Seen, func(seen *api.Seen) { seen.Strays = found })
+		}
+	case r := <-f.results:
+		if ctx.Err() == nil { // otherwise the agent's own end has cut the action short
+			f.finish(r)
+		}
+	case <-f.answered:
+		f.recordAnswer()
+	case <-f.writes.done:
+		f.writes.done = nil
+	case <-f.renewed:
+	case <-wake:
+		f.expire()
+	}
+}
+
+// finish records the result of the action in progress.
+func (f *loopState) finish(r actionResult) {
+	f.cancelAction()
+	f.acting = ActNone
+	if r.act == ActRestart {
+		f.recordRestart(r.err)
+	} else {
+		f.local = f.recordResult(f.want, f.local, r)
+	}
+	if r.act == ActCreate || r.act == ActRestart {
+		f.writes.state = true // even if the status is the same
 	}
 }
 
@@ -205,10 +251,14 @@ func (f *loopState) announce(addr string) {
 // begin starts an action when none is in progress, and cancels one that is no longer needed.
 func (f *loopState) begin(ctx context.Context, act Action) {
 	switch {
+	case f.acting == ActTerm && act == ActKill && f.local.lapsed(f.now()):
+		f.cancelAction() // its preStop command must not outlast the lease
 	case f.acting == ActTerm || f.acting == ActKill:
 		// The signal is being sent; let it finish.
 	case f.acting != ActNone && act != f.acting && interrupts(act):
 		f.cancelAction()
+	case (act == ActStart || act == ActPrepare) && f.writes.done != nil:
+		// Nothing runs before it is saved, or a restarted agent could not take it over.
 	case f.acting == ActNone && act != ActNone:
 		switch act { // set now: the exit may arrive before the call returns
 		case ActStart:
@@ -220,8 +270,8 @@ func (f *loopState) begin(ctx context.Context, act Action) {
 		}
 		actCtx, cancel := context.WithCancel(ctx)
 		f.acting, f.cancelAction = act, cancel
-		a := f.want
-		f.wg.Go(func() { f.results <- f.do(actCtx, act, a) })
+		a, l := f.want, f.local
+		f.wg.Go(func() { f.results <- f.do(actCtx, act, a, l) })
 	}
 }
 
@@ -235,23 +285,45 @@ func (f *loopState) watch(ctx context.Context) {
 		watchCtx, cancel := context.WithCancel(ctx)
 		f.unwatch = cancel
 		a, status := f.want, f.local.Status
-		f.wg.Go(func() {
-			f.observe.Watch(watchCtx, a, status.Addr, status.Started, func(found HealthStatus) {
-				keepNewest(f.healthUpdates, found)
-			})
-		})
+		f.wg.Go(func() { f.probe(watchCtx, a, status) })
 	case !running && f.unwatch != nil:
 		f.unwatch()
 		f.unwatch = nil
 	}
 }
 
+// probe passes the results of the probes to the loop. The first success is recorded on the disk before anyone learns
+// of it.
+func (f *loopState) probe(ctx context.Context, a *api.Assignment, status api.ProcessStatus) {
+	ready := sync.OnceFunc(func() {
+		if err := f.engine.Ready(a); err != nil { // the servers will know, and that protects the data too
+			f.log.Error("first start not recorded", "process", f.id, "err", err)
+		}
+	})
+	f.observe.Watch(ctx, a, status.Addr, status.Started, func(found HealthStatus) {
+		if found.Health == api.HealthHealthy && status.Healthy.IsZero() {
+			ready()
+		}
+		keepNewest(f.healthUpdates, found)
+	})
+}
+
 // setAssignment applies the newest assignment from the servers.
 func (f *loopState) setAssignment(w assignmentUpdate) {
-	f.local.Unwanted = w.assignment == nil
-	if w.assignment != nil {
-		f.want, f.local.NoSecrets = merge(f.want, w.assignment), false
+	if w.assignment == nil {
+		f.local.Halting = f.halting != nil && f.halting.Load() && restartable(f.want, f.local) && revivable(f.want)
+		f.local.Unwanted = !f.local.Halting
+		return
 	}
+	want := merge(f.want, w.assignment)
+	if want.Exclusive != f.want.Exclusive {
+		f.leaseAsked = false
+	}
+	if want.Kind == api.KindService && !reflect.DeepEqual(want, f.want) {
+		f.writes.state = true // a restart without servers uses the stored assignment
+	}
+	f.want, f.local.NoSecrets = want, false
+	f.local.Unwanted = false
 }
 
 // expire ends a run that has reached its time limit.
@@ -288,43 +360,6 @@ func keepNewest[T any](ch chan T, v T) {
 	}
 }
 
-// saveAndReport saves a new status and reports it.
-func (s *supervisor) saveAndReport(ctx context.Context, a *api.Assignment, old, l Local) Local {
-	if l.Status.State.Ended() && !old.Status.State.Ended() {
-		// A process that was asked to stop needs no explanation, and a rollout waits for it. One with a StopReason does need
-		// one.
-		owes := l.Exit != nil && a.Kind != api.KindBuild && (l.TermAt.IsZero() || l.StopReason != "")
-		if owes { // save the exit first: the engine may forget it when the output is closed
-			noted := l
-			noted.Status.State = old.Status.State
-			s.saveLocal(a, noted)
-		}
-		ev := s.observe.Evidence(ctx, exitedContainer(a, l), owes)
-		l.Status.Lines, l.Status.PeakMemory = api.TextsOf(ev.Lines), max(l.Status.PeakMemory, ev.PeakMemory)
-		if len(ev.Sockets) > 0 {
-			l.Status.Sockets = api.TextsOf(ev.Sockets)
-		}
-		if s.strays.concerns(a, &l.Status) {
-			kept := s.strays.keep(context.WithoutCancel(ctx), a, new(l.report()))
-			l.Seen = seenWith(nil, func(seen *api.Seen) { seen.Strays = kept })
-		}
-	}
-	if old.Status.State != l.Status.State {
-		s.log.Info("process moved", "process", s.id, "app", a.App, "service", a.Service, "state", l.Status.State.String())
-		if l.Status.State >= api.StateRunning && a.Kind != api.KindBuild { // the log of a build has only its own output
-			s.observe.Note(s.id, noteOf(l))
-		}
-	}
-	if old.Status.State == l.Status.State {
-		s.report(s.id, l.report()) // same state: the report need not wait for the disk
-		s.saveLocal(a, l)
-		return l
-	}
-	s.saveLocal(a, l)
-	s.report(s.id, l.report())
-	return l
-}
-
 // saveLocal saves the state of a process. A process that has nothing on the node yet is not saved: a restarted agent
 // receives its assignment again.
 func (s *supervisor) saveLocal(a *api.Assignment, l Local) {
@@ -346,7 +381,7 @@ func noteOf(l Local) string {
 }
 
 // do executes one action.
-func (s *supervisor) do(ctx context.Context, act Action, a *api.Assignment) actionResult {
+func (s *supervisor) do(ctx context.Context, act Action, a *api.Assignment, l Local) actionResult {
 	r := actionResult{act: act}
 	if s.recordAction != nil {
 		began := s.now()
@@ -368,7 +403,12 @@ func (s *supervisor) do(ctx context.Context, act Action, a *api.Assignment) acti
 		r.err = ctx.Err()
 	case ActBuild:
 		r.images, r.err = s.build.Build(ctx, a)
+	case ActRestart:
+		r = s.discard(ctx, a, l)
 	case ActTerm:
+		if l.lapsed(s.now()) {
+			return s.termLapsed(ctx, a)
+		}
 		if why := s.engine.RunLifecycle(ctx, a, api.MomentPreStop); why != "" {
 			s.observe.Note(s.id, why)
 		}
@@ -472,37 +512,29 @@ func (s *supervisor) recordExit(l Local, e Exit) Local {
 }
 
 // recordHealth records a result of the probes.
-func (s *supervisor) recordHealth(ctx context.Context, a *api.Assignment, l Local, f HealthStatus) Local {
+func (f *loopState) recordHealth(ctx context.Context, found HealthStatus) {
+	l := &f.local
 	if l.Exit != nil || !l.Task {
-		return l
+		return
 	}
-	changed := l.Status.Health != f.Health
-	l.Status.Health, l.Status.Probe = f.Health, f.Probe
+	if l.Status.Health != found.Health {
+		f.note("health: " + string(found.Health))
+	}
+	l.Status.Health, l.Status.Probe = found.Health, found.Probe
 	l.Seen = seenWith(l.Seen, func(seen *api.Seen) {
-		seen.NotHTTP, seen.Web, seen.Crowd = f.Ports.NotHTTP, f.Ports.Web, f.Crowd
+		seen.NotHTTP, seen.Web, seen.Crowd = found.Ports.NotHTTP, found.Ports.Web, found.Crowd
 	})
-	if f.Health == api.HealthHealthy && l.Status.Healthy.IsZero() {
-		if err := s.engine.Ready(a); err != nil { // the servers will know, and that protects the data too
-			s.log.Error("first start not recorded", "process", s.id, "err", err)
-		}
-		l.Status.Healthy = s.now()
+	if found.Health == api.HealthHealthy && l.Status.Healthy.IsZero() {
+		l.Status.Healthy = f.now()
 	}
+	l.StopReason = cmp.Or(l.StopReason, found.StopReason)
 	l.Status.Message = l.Status.Killed()
-	if f.Probe != nil && f.Health != api.HealthHealthy {
-		ev := s.observe.Evidence(ctx, a, false)
-		l.Status.Sockets, l.Status.Lines = api.TextsOf(ev.Sockets), api.TextsOf(ev.Lines)
-		l.Status.Message = strings.TrimPrefix(
-			l.Status.Message+"; "+f.Probe.Kind+" check fails: "+f.Probe.Target+": "+f.Probe.Error, "; ")
+	if p := found.Probe; p != nil && found.Health != api.HealthHealthy {
+		l.Status.Message = strings.TrimPrefix(l.Status.Message+"; "+p.Kind+" check fails: "+p.Target+": "+p.Error, "; ")
+		f.gather(ctx)
 	} else {
 		l.Status.Sockets, l.Status.Lines = api.Texts{}, api.Texts{}
 	}
-	if f.StopReason != "" && l.StopReason == "" {
-		l.StopReason = f.StopReason
-	}
-	if changed {
-		s.observe.Note(s.id, "health: "+string(f.Health))
-	}
-	return l
 }
 
 // recordInit records the exit of the init container. If it failed, its exit becomes that of the process.
@@ -528,14 +560,14 @@ func exitedContainer(a *api.Assignment, l Local) *api.Assignment {
 }
 
 // recordKill notes that the kernel has killed a part of a process that runs on. It says so until the process ends.
-func (s *supervisor) recordKill(a *api.Assignment, l Local, at time.Time) Local {
+func (f *loopState) recordKill(at time.Time) {
+	a, l := f.want, &f.local
 	if l.Exit != nil || l.Status.State != api.StateRunning {
-		return l
+		return
 	}
 	killed := fmt.Sprintf("%s, last at %s UTC: raise %s", api.PartKilled, at.UTC().Format(time.DateTime), memoryKey(a))
 	health := strings.TrimPrefix(strings.TrimPrefix(l.Status.Message, l.Status.Killed()), "; ")
 	l.Status.Message = strings.TrimSuffix(killed+"; "+health, "; ")
 	l.Status.Kills = max(1, l.Status.Kills+1) // it may overflow
-	s.observe.Note(s.id, killed)
-	return l
+	f.note(killed)
 }

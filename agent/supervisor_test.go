@@ -33,7 +33,8 @@ type stubEngine struct {
 	save      func(Local)  // called when a state is to be saved; may be nil
 	prepare   func(context.Context) (runtime.Container, string, error)
 	lifecycle func(context.Context) string
-	of        *api.Assignment // the assignment of the process; nil means web()
+	of        *api.Assignment   // the assignment of the process; nil means web()
+	configure func(*supervisor) // may be nil
 }
 
 func (l *stubEngine) note(s string) {
@@ -100,6 +101,10 @@ func (l *stubEngine) Start(ctx context.Context, _ api.ProcessID) error {
 	l.startErr = nil
 	return err
 }
+func (l *stubEngine) Discard(context.Context, *api.Assignment) error {
+	l.note("discard")
+	return nil
+}
 func (l *stubEngine) Remove(context.Context, *api.Assignment) error {
 	l.note("remove")
 	if l.inUse--; l.inUse >= 0 {
@@ -157,6 +162,9 @@ func withSupervisorFrom(t *testing.T, l *stubEngine, known Local, test func(s *s
 			},
 			updates: make(chan assignmentUpdate, 1), exits: make(chan Exit, 1), stopReasons: make(chan string, 1),
 			kills: make(chan time.Time, 1),
+		}
+		if l.configure != nil {
+			l.configure(s)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})

@@ -3,6 +3,8 @@ package agent
 import (
 	"context"
 	"io"
+	"math"
+	"math/rand/v2"
 	"time"
 
 	"google.golang.org/grpc"
@@ -15,11 +17,18 @@ import (
 // leaveAfter is how many times the servers must say that the node was removed before it stops its processes.
 const leaveAfter = 3
 
-// redialMax is the longest back-off between two attempts to reach a server.
-const redialMax = 5 * time.Second
+// The back-off between two sessions grows to redialSmall. In a large rack it grows to redialPerNode for each node, so
+// that the leader is not overrun, but never beyond redialMax.
+const (
+	redialSmall   = time.Second
+	redialPerNode = 500 * time.Microsecond
+	redialMax     = 5 * time.Second
+)
 
-// worker keeps a session with a server. While no server is reachable nothing changes: processes keep running, and
-// reports wait.
+// registerMax is how long a server may take to register the node.
+const registerMax = 15 * time.Second
+
+// worker keeps a session with a server. While no server is reachable, processes keep running and reports wait.
 type worker struct {
 	agent   *Agent
 	conn    grpc.ClientConnInterface
@@ -31,6 +40,8 @@ type worker struct {
 	// policy and addresses are the parts of the last pb.Isolation.
 	policy    isolation.Policy
 	addresses tableCopies
+	nodes     int    // in the rack, when the servers last said
+	cluster   string // the ID of the rack, once the store has confirmed it
 }
 
 // run starts a new session whenever one ends, until ctx ends.
@@ -48,10 +59,45 @@ func (w *worker) run(ctx context.Context) {
 		w.agent.log.Warn("session ended", "err", err, "retry_in", wait.String())
 		select {
 		case <-ctx.Done():
-		case <-time.After(wait):
+		case <-time.After(wait - rand.N(wait/2)): // nodes that lost their sessions together do not return together
 		}
-		wait = min(2*wait, redialMax)
+		wait = min(2*wait, redialLimit(w.nodes, err))
 	}
+}
+
+// redialLimit returns the longest back-off after a session has ended with err.
+func redialLimit(nodes int, err error) time.Duration {
+	if code := api.CodeOf(err); code == api.CodeDenied || code == api.CodeInvalid {
+		return redialMax // the network is not the cause
+	}
+	return min(max(redialSmall, time.Duration(nodes)*redialPerNode), redialMax)
+}
+
+// register registers the node, and checks the server's reply.
+func (w *worker) register(ctx context.Context, agents pb.AgentsClient, node api.Node) (*pb.RegisterReply, error) {
+	ctx, cancel := context.WithTimeout(ctx, registerMax)
+	defer cancel()
+	reply, err := agents.Register(ctx,
+		&pb.RegisterRequest{Node: pb.Marshal(node), Protocol: pb.Protocol, Revived: w.agent.revivedCopies(cancel)})
+	if pb.IsRemoved(err) {
+		w.leave()
+	}
+	if pb.IsRemoved(err) || api.CodeOf(pb.FromError(err)) == api.CodeConflict {
+		w.reports.answer(math.MaxUint64) // a machine that the leader refuses must not restart anything
+	}
+	if err != nil {
+		return nil, pb.FromError(err)
+	}
+	if err := pb.CheckProtocol("the server", reply.Protocol); err != nil {
+		return nil, err
+	}
+	if w.cluster == "" || w.cluster != reply.ClusterId { // later sessions must not depend on the disk
+		if err := w.agent.admitted(reply); err != nil {
+			return nil, err
+		}
+		w.cluster = reply.ClusterId
+	}
+	return reply, nil
 }
 
 // session registers the node, attaches, and sends and receives until one of them fails.
@@ -60,19 +106,11 @@ func (w *worker) session(ctx context.Context) error {
 	defer cancel()
 	agents := pb.NewAgentsClient(w.conn)
 	node := w.agent.node()
-	reply, err := agents.Register(ctx, &pb.RegisterRequest{Node: pb.Marshal(node), Protocol: pb.Protocol})
-	if pb.IsRemoved(err) {
-		w.leave()
-	}
+	reply, err := w.register(ctx, agents, node)
 	if err != nil {
-		return pb.FromError(err)
-	}
-	if err := pb.CheckProtocol("the server", reply.Protocol); err != nil {
 		return err
 	}
-	if err := w.agent.admitted(reply); err != nil {
-		return err
-	}
+	keepNewest(w.agent.leases.urgent, struct{}{})
 	stream, err := agents.Attach(ctx)
 	if err != nil {
 		return pb.FromError(err)
@@ -196,11 +234,13 @@ func (w *worker) receive(ctx context.Context, stream pb.Agents_AttachClient, age
 				return err
 			}
 			keepNewest(w.agent.names, names)
+			keepNewest(w.agent.leases.stale, struct{}{})
 		case *pb.ServerMessage_Peers:
 			peers, err := heard.Peers(k.Peers)
 			if err != nil {
 				return err
 			}
+			w.nodes = len(peers)
 			w.agent.takePeers(peers)
 		case *pb.ServerMessage_Isolation:
 			if err := w.isolate(ctx, k.Isolation); err != nil {

@@ -65,6 +65,7 @@ type Engine struct {
 	starts       starts
 	nfs          mounter
 	seeding      sync.Mutex // several services may share a new volume
+	restarted    sync.Map   // has the IDs of the processes that restart in place
 }
 
 // New returns the engine of a node.
@@ -89,7 +90,7 @@ func (c *Engine) Pull(ctx context.Context, a *api.Assignment) error {
 func (c *Engine) Create(ctx context.Context, a *api.Assignment) (addr string, err error) {
 	defer c.starts.begin()()
 	defer func() {
-		if err != nil && api.CodeOf(err) != api.CodeUnavailable {
+		if err != nil && api.CodeOf(err) != api.CodeUnavailable && !c.restarts(a.Process) {
 			c.reservations.release(a.Process)
 		}
 	}()
@@ -105,7 +106,7 @@ func (c *Engine) Create(ctx context.Context, a *api.Assignment) (addr string, er
 		return "", err
 	}
 	defer func() {
-		if err != nil {
+		if err != nil && !c.restarts(a.Process) {
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopSlack)
 			defer cancel()
 			if again := c.Networks.Remove(ctx, a.Process); again != nil {
@@ -323,6 +324,7 @@ func (c *Engine) Remove(ctx context.Context, a *api.Assignment) error {
 		return fmt.Errorf("remove directories of process %s: %w", id, err)
 	}
 	c.reservations.release(id)
+	c.restarted.Delete(id)
 	if !a.Purge || c.usedLater(a) {
 		return nil
 	}

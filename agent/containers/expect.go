@@ -36,7 +36,8 @@ func (c *Engine) expect(a *api.Assignment) error {
 		dir := c.pathOf(a, v)
 		empty, err := isEmpty(dir)
 		absent := errors.Is(err, fs.ErrNotExist)
-		switch used := slices.Contains(a.VolumeState.Used, filepath.Base(dir)); {
+		// The assignment of a process that restarts may be older than its data.
+		switch used := c.restarts(a.Process) || slices.Contains(a.VolumeState.Used, filepath.Base(dir)); {
 		case err != nil && !absent:
 		case used && (absent || empty && a.Spec.Resource != "" && !exists(dir+unusedSuffix)):
 			return api.Errorf(api.CodeNotFound, "volume %s %s, in %s%s; see: slipway volumes -a %s", v.Name, api.VolumeMissing,

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -45,6 +46,8 @@ type machine struct {
 	line     line
 	mounts   sync.Map // of each container that was created, by the ID of its process
 	sick     sync.Map // has the IDs of the processes that fail their health check for now
+	// leaderless means that no leader can take the processes out of the routes before they are stopped.
+	leaderless atomic.Bool
 }
 
 // line is the network connection of a machine. Its zero value holds nothing back.
@@ -207,7 +210,7 @@ type guarded struct {
 
 func (g guarded) Signal(ctx context.Context, id api.ProcessID, sig syscall.Signal) error {
 	for _, m := range g.m.rack.machines {
-		if m.leadsTo(id) {
+		if m.leadsTo(id) && !g.m.leaderless.Load() {
 			g.m.rack.t.Errorf("process %s gets %s while the router of %s leads to it", id, sig, m.name)
 		}
 	}

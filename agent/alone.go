@@ -1,0 +1,81 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"slipway/api"
+)
+
+// consult asks once for each failure of a copy whether a leader is there. It repeats the copy's status, which the
+// leader acknowledges only when a majority has stored it. So a session that merely seems open does not count.
+func (f *loopState) consult() {
+	if f.ask == nil || f.consulted || !needsRestart(f.want, f.local, f.now()) {
+		return
+	}
+	f.consulted = true
+	if f.answered == nil {
+		f.local.Unanswered = f.now()
+		f.answered = f.ask(f.id, f.local.report())
+	}
+}
+
+// recordAnswer records that the leader has answered.
+func (f *loopState) recordAnswer() {
+	f.answered = nil
+	f.local.Unanswered = time.Time{}
+}
+
+// discard executes ActRestart. The new container has the same ID, so the old one's strays get a name of their own.
+func (s *supervisor) discard(ctx context.Context, a *api.Assignment, l Local) actionResult {
+	s.log.Warn("process restarts in place", "process", s.id, "why", l.Status.Message)
+	s.observe.Note(s.id, l.Status.Message)
+	if s.strays.concerns(a, &l.Status) {
+		if found, layer := s.strays.find(ctx, a, new(l.report())); layer.Written != "" && len(found) > 0 {
+			name := fmt.Sprintf("%s-%d", s.id, l.Status.Restarts)
+			s.strays.store.Keep(a.App, api.ProcessID(name), layer, found)
+			s.observe.Note(s.id, "it wrote data outside its volumes; within a day, look for that on its node in "+
+				filepath.Join(string(s.strays.store), string(a.App), name))
+		}
+	}
+	return actionResult{act: ActRestart, err: s.engine.Discard(ctx, a)}
+}
+
+// recordRestart records the result of ActRestart. After an error, ActCreate tries again to remove the old container.
+func (f *loopState) recordRestart(err error) {
+	if err != nil {
+		f.log.Warn("old container not removed", "process", f.id, "err", err)
+	}
+	if f.local.Exit != nil {
+		f.lastExit = f.local.Exit.At
+	}
+	f.local = Restarted(f.local, f.now())
+	f.consulted = false
+	if f.local.Revived && f.revived != nil {
+		f.revived(f.id)
+	}
+}
+
+// noteRevived records that a copy has come back after a reboot, so that the next registration names it.
+func (a *Agent) noteRevived(id api.ProcessID) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.revived[string(id)] {
+		a.revived[string(id)] = true
+		if a.abortRegister != nil {
+			a.abortRegister()
+		}
+	}
+}
+
+// revivedCopies returns the copies that have come back after a reboot. outdated is called when there is another.
+func (a *Agent) revivedCopies(outdated func()) []string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.abortRegister = outdated
+	return slices.Sorted(maps.Keys(a.revived))
+}
