@@ -183,6 +183,7 @@ func runNode(
 		RouterPeers: proxy.Peers,
 		WireGuard:   network.WireGuard{Addr: tunnel, Process: wireGuardProcess{p}},
 		RouterCalls: proxy.TakeCalls, RouterFailure: func() string { return daemon.Failure(p.routerLog()) },
+		Leases: guardedLeases(p, api.NodeID(m.identity.Name().ID)),
 		Attaching: func() {
 			if err := standInDaemon(p).Stop(ctx, time.Second); err != nil {
 				log.Warn("the stand-in of this node does not end", "err", err)

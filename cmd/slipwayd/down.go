@@ -50,7 +50,7 @@ func down(ctx context.Context, p paths, which string) error {
 	err := slipwayd.Stop(ctx, 20*time.Second)
 	router := &daemon.Daemon{Name: "router", PIDFile: p.run("router.pid")}
 	err = errors.Join(err, router.Stop(ctx, 5*time.Second), wireGuardProcess{p}.Stop(),
-		standInDaemon(p).Stop(ctx, time.Second))
+		standInDaemon(p).Stop(ctx, time.Second), leaseGuardDaemon(p).Stop(ctx, time.Second))
 	err = errors.Join(err, purge(ctx, p, which))
 	err = errors.Join(err, agent.Teardown(ctx, p.data("node"), p.run("net")))
 	own := containerdDaemon(p, "")

@@ -69,7 +69,7 @@ func rootCommand() *cobra.Command {
 		devCommand(), serverCommand(), agentCommand(), routerCommand(), downCommand(), imageCommand(), inspectCommand(),
 		wireGuardCommand(),
 		simCommand(), check.Command(), setupCommand(), restoreCommand(), recoverCommand(), adminTokenCommand(),
-		drillCommand(), scratchCommand(), joinCommand(), standInCommand(), drainCommand(),
+		drillCommand(), scratchCommand(), joinCommand(), standInCommand(), drainCommand(), leaseGuardCommand(),
 		&cobra.Command{
 			Use: "builder", Short: "Build images; started by the agent", Hidden: true, Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error { return build.ChildMain(cmd.Context(), cmd.InOrStdin()) },

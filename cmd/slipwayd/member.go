@@ -93,13 +93,6 @@ func (m *member) connect(more []string) (err error) {
 	return err
 }
 
-// dialServer opens a connection that ends when the server's machine has not answered for 5 seconds. Agents have little
-// to say, so the kernels ask each other every second.
-func dialServer(ctx context.Context, addr string) (net.Conn, error) {
-	d := net.Dialer{KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: time.Second, Interval: time.Second}}
-	return d.DialContext(ctx, "tcp", addr)
-}
-
 // join retries until a server answers. A refusal is final.
 func (m *member) join(ctx context.Context, j joinFlags, id api.NodeID, proof string) error {
 	for {
