@@ -74,6 +74,7 @@ var proofs = map[string]string{
 	"timers.NAME.concurrency":                               "server/testdata/stories/timer_rules.txt",
 	"timers.NAME.job":                                       "e2e/bubble/jobs_test.go TestJobsOfTheManifest",
 	"timers.NAME.parameters":                                "e2e/bubble/jobs_test.go TestJobsOfTheManifest",
+	"timers.NAME.lease":                                     "e2e/bubble/alone_test.go TestExclusiveProcessesEndWithTheirLease",
 	"timers.NAME.parallelCount":                             "server/testdata/stories/timer_rules.txt",
 	"timers.NAME.schedule":                                  "cmd/slipway/testdata/timers.txtar",
 	"timers.NAME.service":                                   "cmd/slipway/testdata/timers.txtar",
