@@ -19,7 +19,7 @@ type Assignment struct {
 	Ask Amount `json:"ask"`
 	// Grant is the host ports and devices that the process has for itself; nil for none.
 	Grant *Grant `json:"grant,omitempty"`
-	// Env and Command are secret: the agent never writes them to its own store. An empty command means the command of
+	// Env and Command are secret: the agent never stores them unencrypted. An empty command means the command of
 	// the image.
 	Env     map[string]string `json:"env,omitempty"`
 	Command []string          `json:"command,omitempty"`
