@@ -19,6 +19,7 @@ type Runtime interface {
 	Attacher
 	Meter
 	Freezer
+	Monitor
 }
 
 // Freezer stops all processes of a container for a moment, without their knowledge.

@@ -40,6 +40,11 @@ func (e *Engine) Start(ctx context.Context, id api.ProcessID) (int, error) {
 		return 0, api.Errorf(api.CodeConflict, "container %s is %s already", id, strings.ToLower(p.Status.String()))
 	}
 	r, err := e.client.TaskService().Start(ctx, &tasks.StartRequest{ContainerID: string(id)})
+	if errdefs.IsUnavailable(errgrpc.ToNative(err)) { // the daemon may have passed the request on before it failed
+		if p, ok := e.askShim(ctx, id); ok && p.Status != task.Status_CREATED {
+			return int(p.Pid), nil
+		}
+	}
 	if err != nil {
 		return 0, startError(id, errgrpc.ToNative(err))
 	}
@@ -188,6 +193,9 @@ func (e *Engine) removeTask(ctx context.Context, ct client.Container) (err error
 			return e.removeTaskless(ctx, api.ProcessID(ct.ID()))
 		}
 		if hangs {
+			if err := e.Ping(ctx); err != nil { // then the shim is not to blame
+				return err
+			}
 			if err := e.reapShim(ctx, api.ProcessID(ct.ID())); err != nil {
 				return err
 			}

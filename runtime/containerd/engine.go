@@ -15,6 +15,7 @@ import (
 	"github.com/containerd/containerd/v2/core/remotes/docker"
 	"github.com/containerd/errdefs"
 	"golang.org/x/sys/unix"
+	"google.golang.org/grpc"
 
 	"slipway/api"
 	"slipway/runtime"
@@ -52,6 +53,9 @@ type Engine struct {
 	cfg    Config
 	client *client.Client
 
+	deadlines *deadlines
+	images    sync.Map // ref → runtime.ImageInfo, as the daemon last described it
+
 	pulls     runtime.Singleflight[runtime.ImageInfo]
 	unpacking layerLocks
 	removals  runtime.Singleflight[struct{}]
@@ -86,12 +90,14 @@ func New(ctx context.Context, cfg Config) (*Engine, error) {
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
-	c, err := client.New(cfg.Socket, client.WithDefaultNamespace(cfg.Namespace))
+	limits := &deadlines{}
+	c, err := client.New(cfg.Socket, client.WithDefaultNamespace(cfg.Namespace), client.WithExtraDialOpts(
+		[]grpc.DialOption{grpc.WithChainUnaryInterceptor(limits.unary), grpc.WithChainStreamInterceptor(limits.stream)}))
 	if err != nil {
 		return nil, api.Errorf(api.CodeUnavailable, "reach containerd at %s: %w", cfg.Socket, err)
 	}
 	e := &Engine{cfg: cfg, client: c, attached: map[api.ProcessID]*attachment{}, ooms: map[api.ProcessID]bool{},
-		taskless: map[api.ProcessID]bool{}, creating: newTurns()}
+		taskless: map[api.ProcessID]bool{}, creating: newTurns(), deadlines: limits}
 	if _, err := c.Version(ctx); err != nil {
 		c.Close()
 		return nil, api.Errorf(api.CodeUnavailable, "reach containerd at %s: %w", cfg.Socket, err)

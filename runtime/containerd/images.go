@@ -50,7 +50,7 @@ func (e *Engine) Pull(
 // fetch pulls an image from the registry. Manifests and configurations resume where the last fetch stopped, so corrupt
 // data from a broken response would make every retry fail. Such data is deleted, and the fetch is retried once.
 func (e *Engine) fetch(ctx context.Context, ref string) error {
-	resolver := docker.NewResolver(docker.ResolverOptions{Hosts: e.cfg.Hosts})
+	resolver := docker.NewResolver(docker.ResolverOptions{Hosts: withProgress(e.cfg.Hosts)})
 	layers, err := resolver.Fetcher(ctx, ref)
 	if err != nil {
 		return fetchError(ref, err)
@@ -153,6 +153,8 @@ func fetchError(ref string, err error) error {
 		return api.Errorf(api.CodeDenied, "image %s: the registry refuses: %w", ref, err)
 	case answered && status.StatusCode == 404:
 		return api.Errorf(api.CodeNotFound, "image %s: not in the registry: %w", ref, err)
+	case errors.Is(err, errNoProgress):
+		return api.Errorf(api.CodeUnavailable, "image %s: %w", ref, err)
 	case isDamaged(err):
 		return api.Errorf(api.CodeInvalid, "image %s is damaged: %w", ref, err)
 	case network, answered, errors.Is(err, errCut), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):
@@ -161,9 +163,15 @@ func fetchError(ref string, err error) error {
 	return fmt.Errorf("image %s: %w", ref, classify(err))
 }
 
-// Image returns an unpacked image.
+// Image returns an unpacked image. While the daemon is unavailable, the error comes with what was last known of the
+// image, so that its containers can still get the right stop signal.
 func (e *Engine) Image(ctx context.Context, ref string) (runtime.ImageInfo, error) {
 	d, err := e.image(ctx, ref)
+	if err == nil {
+		e.images.Store(ref, d.info)
+	} else if known, ok := e.images.Load(ref); ok && api.CodeOf(err) == api.CodeUnavailable {
+		return known.(runtime.ImageInfo), err
+	}
 	return d.info, err
 }
 
@@ -260,6 +268,7 @@ func (e *Engine) ListImages(ctx context.Context) ([]runtime.ImageInfo, error) {
 
 // RemoveImage removes an image.
 func (e *Engine) RemoveImage(ctx context.Context, ref string) error {
+	e.images.Delete(ref)
 	if img, err := e.client.ImageService().Get(ctx, ref); err == nil {
 		e.described.Delete(img.Target.Digest)
 	}

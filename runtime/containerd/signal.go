@@ -19,16 +19,21 @@ import (
 // Signal sends a signal to the main process, or SIGKILL to all processes.
 //
 // Only SIGKILL goes through the daemon, which starts a runc that finds every process of the container. Other signals
-// use a pidfd of the main process, which is much cheaper.
+// use a pidfd of the main process, which is much cheaper. While the daemon is unavailable, so does SIGKILL: the main
+// process is the first of its PID namespace, so the kernel kills the others with it.
 func (e *Engine) Signal(ctx context.Context, id api.ProcessID, sig syscall.Signal) error {
 	p, err := e.process(ctx, id)
-	if err != nil {
+	direct := false
+	if api.CodeOf(err) == api.CodeUnavailable {
+		p, direct = e.askShim(ctx, id)
+	}
+	if err != nil && !direct {
 		return err
 	}
 	if p.Status == task.Status_CREATED || p.Status == task.Status_STOPPED {
 		return api.Errorf(api.CodeNotFound, "container %s has no live process", id)
 	}
-	if sig != syscall.SIGKILL {
+	if sig != syscall.SIGKILL || direct {
 		return signalMain(e.cgroup(id), id, int(p.Pid), sig)
 	}
 	_, err = e.client.TaskService().Kill(ctx, &tasks.KillRequest{ContainerID: string(id), Signal: uint32(sig), All: true})
