@@ -69,6 +69,8 @@ type Config struct {
 	DiskTotal api.Bytes
 	Disks     Disks // without Fullest, nothing is measured
 	Runtime   runtime.Runtime
+	// Restart has a function for each part that the agent may restart when it hangs.
+	Restart map[api.NodePart]func() error
 	// Networks, Logs and Observer are described at their interfaces.
 	Networks containers.Networks
 	Logs     systemLogs
@@ -132,6 +134,9 @@ type Agent struct {
 
 	metrics *metrics
 
+	conditions conditions
+	writes     diskWrites
+
 	reports      *reports
 	tables       chan []byte                      // newest route table; capacity 1
 	names        chan map[string][]netip.AddrPort // newest addresses for DNS; capacity 1
@@ -143,7 +148,7 @@ type Agent struct {
 	crowded      chan struct{}                    // capacity 1: the disk is nearly full
 	prune        chan struct{}                    // capacity 1: the disk has got fuller, so that unused images go sooner
 	sets         chan api.AssignmentSet
-	faults       chan fault           // faults of the machine that begin or end
+	faults       chan fault           // newest change of api.AttributeDNSBlocked; capacity 1
 	built        chan newImage        // some new images that processes may need soon
 	announced    chan *pb.Upcoming    // those of them that the leader does not know yet
 	unused       map[string]time.Time // when each image was first seen unused; only reconcile uses it
@@ -170,7 +175,6 @@ type Agent struct {
 	abortRegister  func()                              // ends a registration that lacks one of them
 	router         *api.RouterStatus
 	disk           *api.Disk
-	writing        time.Time             // since when a write of tryDisk has not ended
 	oversized      []api.OversizedVolume // nil until the volumes were measured
 	reaches        []api.NodeID          // the silent nodes that answer this one
 	toldVersion    uint64                // version of the last table from the servers
@@ -220,7 +224,7 @@ func New(cfg Config) (*Agent, error) {
 		announced:   make(chan *pb.Upcoming, 8),
 		supervisors: map[api.ProcessID]*supervisor{}, assigned: map[api.ProcessID]api.Assignment{},
 		states: map[api.ProcessID]api.ProcessStatus{}, metrics: newMetrics(),
-		crowded: make(chan struct{}, 1), prune: make(chan struct{}, 1), faults: make(chan fault),
+		crowded: make(chan struct{}, 1), prune: make(chan struct{}, 1), faults: make(chan fault, 1),
 		detach: make(chan struct{}, 1), detached: make(chan struct{}), pathsChanged: make(chan struct{}, 1),
 	}
 	a.strays = &strayKeeper{store: strays.Store(filepath.Join(cfg.Dir, "strays")), dirs: cfg.Disks.LayerDirs, log: cfg.Log}
@@ -261,6 +265,9 @@ func (a *Agent) Run(ctx context.Context) error {
 		a.measureDisk() // for the first heartbeat
 		wg.Go(func() { a.watchDisk(ctx) })
 		wg.Go(func() { a.watchVolumes(ctx) })
+	}
+	for _, p := range a.vitalProbes() {
+		wg.Go(func() { a.watchPart(ctx, p) })
 	}
 	if a.cfg.Disks.Layer != nil {
 		wg.Go(func() { a.stopWriters(ctx) })

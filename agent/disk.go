@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"time"
 
@@ -16,8 +15,8 @@ import (
 type Disks struct {
 	// Fullest returns the fullest file system of the node, which had the level before.
 	Fullest func(before api.DiskLevel) (*api.Disk, error)
-	// Write puts a few bytes on the disk of the volumes, and waits for that; may be nil.
-	Write func()
+	// Write puts a few bytes on each disk of the node, and waits for that; may be nil.
+	Write func() error
 	// Layer returns what a container has written to its own file system, which is in LayersDir; may be nil.
 	Layer     func(ctx context.Context, id api.ProcessID) (size api.Bytes, inodes int64, err error)
 	LayersDir string
@@ -30,8 +29,6 @@ type Disks struct {
 const (
 	// diskEvery is how often free space is measured. It costs a few system calls.
 	diskEvery = 5 * time.Second
-	// stallAfter is how long a small write may take.
-	stallAfter = 15 * time.Second
 	// volumesEvery is the shortest time between two measurements of volumes, which read all their directories. They
 	// take at most one part in walkShare of the time, and those of containers one in ten.
 	volumesEvery = 30 * time.Second
@@ -51,44 +48,9 @@ func (a *Agent) watchDisk(ctx context.Context) {
 			return
 		case <-tick:
 		}
-		a.tryDisk()
 		if a.measureDisk() {
 			keepNewest(a.moved, struct{}{})
 		}
-	}
-}
-
-// tryDisk begins a write beside the databases of the node, unless it has none or the last write has not ended.
-func (a *Agent) tryDisk() {
-	hasData := func(as api.Assignment) bool { return as.Spec.Database() != "" && as.Desired == api.DesiredRun }
-	if a.cfg.Disks.Write == nil || !slices.ContainsFunc(a.Assignments(), hasData) {
-		return
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if !a.writing.IsZero() {
-		return
-	}
-	a.writing = a.now()
-	go func() { // nothing can end a write to a stalled disk, so nobody waits for it
-		a.cfg.Disks.Write()
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		a.writing = time.Time{}
-	}()
-}
-
-// writeThrough writes a byte to a file without a name, and waits for the disk. Errors are no stall: a full disk has a
-// level, and a database on a broken one ends.
-func writeThrough(dir string) {
-	f, err := os.CreateTemp(dir, ".write")
-	if err != nil {
-		return
-	}
-	defer f.Close()
-	_ = os.Remove(f.Name())
-	if _, err := f.Write([]byte{0}); err == nil {
-		_ = f.Sync()
 	}
 }
 
@@ -101,10 +63,10 @@ func (a *Agent) measureDisk() bool {
 	if err != nil {
 		a.log.Warn("disk not measured", "err", err)
 	}
-	a.mu.Lock()
-	if d != nil && !a.writing.IsZero() && a.now().Sub(a.writing) >= stallAfter {
-		d.Stalled = a.writing.UTC()
+	if d != nil {
+		d.Stalled = a.writes.stalledSince()
 	}
+	a.mu.Lock()
 	a.disk = d
 	a.mu.Unlock()
 	if d == nil {

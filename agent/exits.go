@@ -77,3 +77,18 @@ func (a *Agent) findMissedExits(ctx context.Context) {
 		}
 	}
 }
+
+// pollExits looks for exits while the engine cannot report them, until ctx ends.
+func (a *Agent) pollExits(ctx context.Context) {
+	for ctx.Err() == nil {
+		for id := range a.known() {
+			if e, ended := a.cfg.Runtime.Exited(ctx, id); ended {
+				a.exited(id, Exit{Code: e.ExitCode, At: e.At, OOM: e.OOM, PeakMemory: e.PeakMemory})
+			}
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(probeSoon):
+		}
+	}
+}

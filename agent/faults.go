@@ -2,100 +2,95 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"net/netip"
 	"time"
 
 	"slipway/api"
-	"slipway/internal/nodefault"
+	"slipway/internal/condition"
+	"slipway/runtime"
 )
 
-const (
-	// faultEvery is the interval between tests while they pass, and faultSoon the interval otherwise.
-	faultEvery, faultSoon = 10 * time.Second, 2 * time.Second
-	// faultAfter is how many tests in a row must fail. One may fail because a process has just ended.
-	faultAfter = 3
-	// routerAnswerMax is how long a test waits for the router.
-	routerAnswerMax = 5 * time.Second
-)
+// errUntested means that a test had no process to send its packets from.
+var errUntested = errors.New("nothing to test with")
 
-// fault is a node attribute that reports a problem. An empty value means that the problem is over.
-type fault struct{ attribute, value string }
-
-// faultTest returns the value of a fault's attribute. known is false if the test could not tell.
-type faultTest func(context.Context) (value string, known bool)
-
-// faultTests returns the node's tests by attribute.
-func (n *Node) faultTests() map[string]faultTest {
-	tests := map[string]faultTest{
-		api.AttributeDNSBlocked: func(context.Context) (string, bool) {
-			return blockage(n.firewall.TestDNS(netip.AddrPortFrom(n.network.Gateway(), 53), n.domain))
-		},
-		nodefault.ForwardingBlocked: func(context.Context) (string, bool) {
-			return blockage(n.firewall.TestForwarding())
-		},
+// vitalProbes returns the probes of the parts without which no process can start. An engine that is gone gets the time
+// that systemd needs to restart it.
+func (a *Agent) vitalProbes() []probe {
+	return []probe{
+		{part: api.NodeEngine, test: a.testEngine, every: 5 * time.Second, confirm: runtime.HungAfter,
+			meanwhile: a.pollExits},
+		{part: api.NodeDisk, test: a.testDisk, every: 10 * time.Second, confirm: probeSoon},
 	}
-	if n.agent.cfg.Ingress != nil {
-		tests[nodefault.RouterDown] = n.testRouter
-	}
-	return tests
 }
 
-func blockage(tested, blocked bool) (value string, known bool) {
-	if blocked {
-		return "true", true
+// probes returns the other probes of a node. One of their tests may fail just because a process has ended.
+func (n *Node) probes() []probe {
+	const every, confirm = 10 * time.Second, 2 * probeSoon
+	all := []probe{
+		{part: api.NodeDNS, test: n.testDNS, every: every, confirm: confirm},
+		{part: api.NodeNetwork, test: n.testForwarding, every: every, confirm: confirm},
 	}
-	return "", tested
+	if n.agent.cfg.Ingress != nil { // it starts together with the agent, so its first test fails
+		all = append(all, probe{part: api.NodeRouter, test: n.testRouter, every: every, confirm: confirm + probeSoon})
+	}
+	return all
 }
 
-func (n *Node) testRouter(ctx context.Context) (value string, known bool) {
-	ctx, cancel := context.WithTimeout(ctx, routerAnswerMax)
-	defer cancel()
-	_, err := n.agent.cfg.Ingress.Status(ctx)
+func (a *Agent) testEngine(ctx context.Context) (*api.NodeCondition, error) {
+	err := a.cfg.Runtime.Ping(ctx)
+	if err == nil || ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	c := &api.NodeCondition{Reason: condition.Down, Message: err.Error(), Effect: api.NodeEffectUnusable}
+	if errors.Is(err, runtime.ErrHung) {
+		c.Reason = condition.Hung
+	}
+	return c, nil
+}
+
+func (n *Node) testDNS(context.Context) (*api.NodeCondition, error) {
+	tested, blocked := n.firewall.TestDNS(netip.AddrPortFrom(n.network.Gateway(), 53), n.domain)
+	return blockage(tested, blocked, condition.DNSBlocked())
+}
+
+func (n *Node) testForwarding(context.Context) (*api.NodeCondition, error) {
+	tested, blocked := n.firewall.TestForwarding()
+	return blockage(tested, blocked, api.NodeCondition{Reason: condition.Blocked, Effect: api.NodeEffectEvacuate,
+		Message: "test packets are not forwarded, so apps cannot reach their databases"})
+}
+
+func blockage(tested, blocked bool, c api.NodeCondition) (*api.NodeCondition, error) {
 	switch {
-	case err == nil:
-		return "", true
-	case ctx.Err() != nil:
-		return "it does not answer within " + routerAnswerMax.String(), true
-	case n.routerFailure != nil:
-		return n.routerFailure(), true
+	case blocked:
+		return &c, nil
+	case tested:
+		return nil, nil
 	}
-	return err.Error(), true
+	return nil, errUntested
 }
 
-// watchFault repeats a test until ctx ends, and tells the session when the fault begins and when it is over.
-func (a *Agent) watchFault(ctx context.Context, attribute string, test faultTest) {
-	failed := 0
-	for wait := faultSoon; ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(wait):
-		}
-		wait = faultSoon
-		switch value, known := test(ctx); {
-		case value != "":
-			if failed++; failed == faultAfter {
-				a.log.Error("this node has a fault", "fault", attribute, "value", value, "see", "slipway status")
-				a.reportFault(ctx, fault{attribute, value})
-			}
-		case known:
-			if failed >= faultAfter {
-				a.reportFault(ctx, fault{attribute, ""})
-			}
-			failed = 0
-			wait = faultEvery
-		}
+// testRouter asks the router for its status. Copies do not move because of it: other routers still reach them.
+func (n *Node) testRouter(ctx context.Context) (*api.NodeCondition, error) {
+	patient, cancel := runtime.WithPatience(ctx, runtime.HungAfter)
+	defer cancel()
+	_, err := n.agent.cfg.Ingress.Status(patient)
+	if err == nil || ctx.Err() != nil {
+		return nil, ctx.Err()
 	}
+	c := &api.NodeCondition{Reason: condition.Down, Message: err.Error(), Effect: api.NodeEffectAvoid}
+	if patient.Err() != nil {
+		c.Reason = condition.Hung
+		c.Message = "it does not answer within " + runtime.HungAfter.String()
+	} else if n.routerFailure != nil {
+		c.Message = n.routerFailure()
+	}
+	return c, nil
 }
 
-// reportFault waits until a session takes the report.
-func (a *Agent) reportFault(ctx context.Context, f fault) {
-	select {
-	case a.faults <- f:
-	case <-ctx.Done():
-	}
-}
+// fault is a node attribute that reports a problem to older servers too. An empty value means that it is over.
+type fault struct{ attribute, value string }
 
 // noteFault changes the attributes with which the node registers.
 func (a *Agent) noteFault(f fault) {

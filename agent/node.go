@@ -61,6 +61,8 @@ type Options struct {
 	RouterCalls func(context.Context) ([]isolation.Count, error)
 	// RouterFailure says why the router has exited; may be nil.
 	RouterFailure func() string
+	// Restart is that of Config.
+	Restart map[api.NodePart]func() error
 	// NamesFile is the file of a dns.Secondary, which answers DNS queries while no agent runs; "" for none.
 	NamesFile  string
 	Privileged bool
@@ -107,7 +109,7 @@ func (o *Options) disks(ctx context.Context) (d Disks) {
 		d.LayerDirs = o.Layers.LayerDirs
 	}
 	d.Fullest = func(before api.DiskLevel) (*api.Disk, error) { return fullest(dirs, before) }
-	d.Write = func() { writeThrough(filepath.Join(o.Dir, "volumes")) }
+	d.Write = func() error { return writeToEach(dirs) }
 	return d
 }
 
@@ -205,7 +207,7 @@ func OpenNode(ctx context.Context, o Options) (*Node, error) {
 		Observer: w, Builder: builds, WireGuard: n.network.WireGuard, Paths: n.network.Paths,
 		Floating: o.floating(n.reach.outdated), Nodes: n.reach.setNodes, Reaches: n.reach.reaches,
 		Servers:   n.reach.takeServers(o.Servers),
-		Unreached: n.network.Unreached, Attaching: o.Attaching, Leases: o.Leases,
+		Unreached: n.network.Unreached, Attaching: o.Attaching, Leases: o.Leases, Restart: o.Restart,
 		Networks: processNetworks{n.network, n.locals, n}, Isolation: n.firewall, Logs: n.logs, Disks: disks,
 		Ingress: o.Ingress, Streams: &sessions{runtime: o.Runtime, logs: n.logs, drains: n.drains,
 			history: n.history, observer: w},
@@ -277,8 +279,8 @@ func (n *Node) Run(outer context.Context) error {
 	group.Go(func() error { n.avoidInNames(ctx); return nil })
 	group.Go(func() error { n.reportNetwork(ctx); return nil })
 	group.Go(func() error { n.firewall.Run(ctx); return nil })
-	for attribute, test := range n.faultTests() {
-		group.Go(func() error { n.agent.watchFault(ctx, attribute, test); return nil })
+	for _, p := range n.probes() {
+		group.Go(func() error { n.agent.watchPart(ctx, p); return nil })
 	}
 	group.Go(func() error { return n.builder.Run(ctx) })
 	if err := group.Wait(); err != nil && outer.Err() == nil {

@@ -176,7 +176,7 @@ func runNode(
 		Dir: p.data("node"), Run: p.run("net"), Addr: f.addr, Direct: network.Direct(f.direct), Rack: m.rack.Name,
 		Cluster: m.identity.Name().Cluster, ID: api.NodeID(m.identity.Name().ID), Version: version,
 		Server: m.conn, Servers: m.setServers, Runtime: engine.Engine, Ingress: routing, NamesFile: p.namesFile(),
-		Privileged: f.privileged, Devices: f.devices, Ending: cloud.ending,
+		Privileged: f.privileged, Devices: f.devices, Ending: cloud.ending, Restart: engine.restarters(p),
 		UserNamespaces: hasUserNamespaces(ctx, engine.Engine, p, log),
 		Attributes:     f.edge.describe(cloud.attributes),
 		Layers:         engine.Engine, Metrics: registry, Log: log, LinkLocal: f.linkLocal, Router: routerAt(f.host, j),

@@ -50,6 +50,9 @@ disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.snapshotter.v1.b
 	if err := os.WriteFile(p.data("containerd.toml"), []byte(config), 0o600); err != nil {
 		return "", nil, fmt.Errorf("configure containerd: %w", err)
 	}
+	if err := own.Kill(); err != nil { // one that hangs would keep the lock on its database
+		return "", nil, err
+	}
 	if err := own.Start(); err != nil {
 		return "", nil, err
 	}

@@ -55,6 +55,17 @@ func openEngine(ctx context.Context, p paths, f agentFlags, identity string, log
 	return nodeEngine{engine, own, profile}, err
 }
 
+// restarters returns how to restart the daemons of a node when they hang. The machine's own containerd is not among
+// them: it may also run Docker's containers, and systemd may stop Docker together with it.
+func (e nodeEngine) restarters(p paths) map[api.NodePart]func() error {
+	router := &daemon.Daemon{Name: "router", PIDFile: p.run("router.pid")}
+	all := map[api.NodePart]func() error{api.NodeRouter: router.Kill}
+	if e.own != nil {
+		all[api.NodeEngine] = e.own.Kill
+	}
+	return all
+}
+
 // hasUserNamespaces reports whether containers can have user namespaces on this machine, and logs why not.
 func hasUserNamespaces(ctx context.Context, engine *containerd.Engine, p paths, log *slog.Logger) bool {
 	volumes := p.data("node/volumes")

@@ -368,6 +368,7 @@ func (s *Server) heartbeat(ctx context.Context, c *session, doc []byte) error {
 	if err == nil {
 		s.recordReaches(c, beat.Reaches)
 		s.recordDisk(ctx, c.node, beat)
+		s.recordConditions(ctx, c.node, beat.Conditions)
 		s.recordWireGuard(ctx, c.node, beat.WireGuard)
 		s.recordPaths(ctx, c.node, beat.Paths)
 		err = s.recordEdge(ctx, c.node, beat.Edge)

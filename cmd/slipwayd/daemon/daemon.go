@@ -167,6 +167,26 @@ func (d *Daemon) Stop(ctx context.Context, grace time.Duration) error {
 	return os.RemoveAll(d.PIDFile)
 }
 
+// Kill kills a daemon that hangs, so that Supervise starts a new one. Those that it took over from keep running.
+func (d *Daemon) Kill() error {
+	list, err := d.read()
+	if err != nil || len(list) == 0 {
+		return err
+	}
+	p, err := os.FindProcess(list[0].pid) // a pidfd, so a reused PID does not matter
+	if err != nil {
+		return fmt.Errorf("kill %s: %w", d.Name, err)
+	}
+	defer p.Release()
+	if !list[0].runs() {
+		return nil
+	}
+	if err := p.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
+		return fmt.Errorf("kill %s: %w", d.Name, err)
+	}
+	return nil
+}
+
 // end ends one process.
 func (d *Daemon) end(ctx context.Context, s pidEntry, grace time.Duration) error {
 	p, err := os.FindProcess(s.pid) // a pidfd, so a reused PID does not matter

@@ -103,7 +103,10 @@ func TestADaemonThatEndsIsStartedAgain(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	if err := syscall.Kill(first[0], syscall.SIGKILL); err != nil {
+	if err := syscall.Kill(first[0], syscall.SIGSTOP); err != nil { // it hangs
+		t.Fatal(err)
+	}
+	if err := d.Kill(); err != nil {
 		t.Fatal(err)
 	}
 	await.For(t, "another process", time.Minute, func() (string, bool) {

@@ -1,0 +1,94 @@
+// Package condition has what agents, servers and clients agree on about node conditions: their reasons, their short
+// descriptions, and how to derive them from the fields that older versions report.
+package condition
+
+import (
+	"cmp"
+	"slices"
+
+	"slipway/api"
+)
+
+// The reasons of conditions. Each is described with the parts that can have it.
+const (
+	Hung       api.Reason = "hung"        // engine, router: it does not answer
+	Down       api.Reason = "down"        // engine, router, agent: it does not run
+	ReadOnly   api.Reason = "read-only"   // disk
+	Failing    api.Reason = "failing"     // disk: writes fail with I/O errors
+	Stalled    api.Reason = "stalled"     // disk: writes do not finish
+	NearlyFull api.Reason = "nearly-full" // disk
+	Full       api.Reason = "full"        // disk
+	Blocked    api.Reason = "blocked"     // network, DNS: another firewall drops packets
+	Late       api.Reason = "late"        // router: it does not take new route tables
+	Broken     api.Reason = "broken"      // network: the node and others do not reach each other
+	Flapping   api.Reason = "flapping"    // agent: it falls silent again and again
+)
+
+// Label describes a condition in two words, such as "engine hung".
+func Label(c *api.NodeCondition) string {
+	if c.Reason == NearlyFull {
+		return "disk nearly full"
+	}
+	return string(c.Part) + " " + string(c.Reason)
+}
+
+// Of returns all conditions of a node, the most severe first. It also works in a rack whose format stores none.
+func Of(n *api.Node) api.NodeConditions {
+	all := Complete(n, n.Conditions)
+	if n.Problem != "" {
+		failed := api.NodeCondition{Part: api.NodeAgent, Reason: Down, Message: n.Problem, Effect: api.NodeEffectAvoid}
+		all = slices.Insert(all, 0, failed)
+	}
+	slices.SortStableFunc(all, func(a, b api.NodeCondition) int { return cmp.Compare(severity(b), severity(a)) })
+	return all
+}
+
+func severity(c api.NodeCondition) int {
+	return slices.Index([]api.NodeEffect{api.NodeEffectAvoid, api.NodeEffectEvacuate, api.NodeEffectUnusable}, c.Effect)
+}
+
+// Sick returns the most severe condition that makes work avoid a node, or nil.
+func Sick(n *api.Node) *api.NodeCondition { return Of(n).With(api.NodeEffectAvoid) }
+
+// Find returns the condition with a part and a reason, or nil.
+func Find(all api.NodeConditions, part api.NodePart, reason api.Reason) *api.NodeCondition {
+	for i := range all {
+		if all[i].Part == part && all[i].Reason == reason {
+			return &all[i]
+		}
+	}
+	return nil
+}
+
+// Complete returns a copy of a list, with the conditions added that agents of every version report in other fields.
+func Complete(n *api.Node, list api.NodeConditions) api.NodeConditions {
+	list = slices.Clone(list)
+	add := func(c api.NodeCondition) {
+		c.Effect = api.NodeEffectAvoid
+		if Find(list, c.Part, c.Reason) == nil {
+			list = append(list, c)
+		}
+	}
+	if n.Disk != nil && !n.Disk.Stalled.IsZero() {
+		add(api.NodeCondition{Part: api.NodeDisk, Reason: Stalled, Since: n.Disk.Stalled,
+			Message: "a small write among its volumes does not end"})
+	}
+	if n.DiskAtLeast(api.DiskNearlyFull) {
+		reason := NearlyFull
+		if n.DiskAtLeast(api.DiskFull) {
+			reason = Full
+		}
+		add(api.NodeCondition{Part: api.NodeDisk, Reason: reason, Since: n.Disk.Since,
+			Message: n.Disk.Path + " is " + string(n.Disk.Level)})
+	}
+	if n.Attributes[api.AttributeDNSBlocked] != "" {
+		add(DNSBlocked())
+	}
+	return list
+}
+
+// DNSBlocked returns the condition that corresponds to api.AttributeDNSBlocked.
+func DNSBlocked() api.NodeCondition {
+	return api.NodeCondition{Part: api.NodeDNS, Reason: Blocked, Effect: api.NodeEffectAvoid,
+		Message: "its DNS server answers the node, but not its processes"}
+}

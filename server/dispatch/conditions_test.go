@@ -1,0 +1,36 @@
+package dispatch
+
+import (
+	"strconv"
+	"testing"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+)
+
+func TestConditionsOfOldAndNewAgents(t *testing.T) {
+	hung := &api.NodeConditions{{Part: api.NodeEngine}}
+	for name, c := range map[string]struct {
+		rack, agent int
+		reported    *api.NodeConditions
+		stored      int
+	}{
+		"a new agent":    {14, 14, hung, 2},
+		"not tested yet": {14, 14, nil, 0},
+		"an older agent": {14, 13, nil, 1},
+		"an older rack":  {13, 14, hung, 0},
+	} {
+		s := state.New()
+		n := api.Node{ID: "n1", Name: "n1", Capacity: api.Amount{CPU: 1000, Memory: api.GiB},
+			Attributes: map[string]string{api.AttributeFormat: strconv.Itoa(c.agent), api.AttributeDNSBlocked: "true"}}
+		s.Apply(1, state.Entry{Command: state.RaiseFormat{To: uint32(c.rack)}})
+		s.Apply(2, state.Entry{Command: state.RegisterNode{Node: n}})
+		if cmd, news := conditionsOf(s.View(), "n1", c.reported); news {
+			s.Apply(3, state.Entry{Command: cmd})
+		}
+		stored, _ := s.View().Node("n1")
+		if _, again := conditionsOf(s.View(), "n1", c.reported); again || len(stored.Conditions) != c.stored {
+			t.Errorf("%s: %+v, news again: %v", name, stored.Conditions, again)
+		}
+	}
+}
