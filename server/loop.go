@@ -33,7 +33,7 @@ type step func(*state.View, state.Changes, steps.Input) ([]state.Command, time.T
 // allSteps returns the steps of a pass, in order. They all see the same snapshot: the others see in the next pass what
 // one step decides. The check for silent nodes comes before them.
 func (d *Decider) allSteps() []step {
-	return []step{d.moveCanaries, drain.Step, drain.Volumes, builds.Step, rollout.Step, timers.Step,
+	return []step{d.conditions.Step, d.moveCanaries, drain.Step, drain.Volumes, builds.Step, rollout.Step, timers.Step,
 		backups.Step, backups.Volumes, operations.Step, updates.Step,
 		ingress.Step, edge.Float, d.schedule, d.runJobs, d.displace, d.spread,
 		rotation.Step, reap.Expire, reap.Step, reap.Purge, reap.PurgeGenerations}
@@ -149,6 +149,7 @@ func (l *loop) next(ctx context.Context, updates <-chan raftstore.Update, due <-
 	}
 	at = steps.Sooner(at, steps.Sooner(l.decider.jobsDue, l.decider.spreadDue))
 	at = steps.Sooner(at, steps.Sooner(l.decider.livenessDue, l.decider.canaryDue))
+	at = steps.Sooner(at, l.decider.conditions.Due)
 	if len(l.decider.left) > 0 {
 		at = l.now()
 	}
@@ -267,6 +268,7 @@ func (d *Decider) Decide(v *state.View, ch state.Changes, in steps.Input) (entri
 		entries = d.silentNodes(v, in)
 	}
 	more, wake := d.decide(v, ch, in, func() {})
+	wake = steps.Sooner(wake, d.conditions.Due)
 	if len(d.left) > 0 {
 		wake = in.Now
 	}

@@ -13,6 +13,7 @@ import (
 	"slipway/scheduler"
 	"slipway/server/capacity/jobs"
 	"slipway/server/steps"
+	"slipway/server/steps/conditions"
 	"slipway/server/steps/displace"
 	"slipway/server/steps/ingress"
 )
@@ -32,6 +33,7 @@ const moveMax = batchMax * planMax
 // the state and the heartbeats: a new Decider makes the same decisions, only later.
 type Decider struct {
 	cluster     *scheduler.Cluster
+	conditions  conditions.Watch
 	left        []api.ServiceKey
 	livenessDue time.Time // zero for never
 	canaryDue   time.Time // the same for canaries

@@ -1,0 +1,141 @@
+package conditions
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"slipway/api"
+	"slipway/internal/condition"
+	"slipway/raftstore/state"
+	"slipway/server/steps"
+)
+
+// rack has nodes that are named by one letter each.
+type rack struct {
+	*state.State
+	t     *testing.T
+	now   time.Time
+	watch Watch
+}
+
+func newRack(t *testing.T, nodes string) *rack {
+	r := &rack{State: state.New(), t: t, now: time.Unix(1e9, 0)}
+	r.must(state.RaiseFormat{To: state.FormatNewest}, state.CreateApp{App: api.App{Name: "shop"}})
+	for _, id := range nodes {
+		r.must(state.RegisterNode{Node: api.Node{ID: api.NodeID(id), Name: string(id), Router: true,
+			Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}})
+	}
+	r.newTable(nodes)
+	return r
+}
+
+func (r *rack) must(cmds ...state.Command) {
+	r.t.Helper()
+	for _, c := range cmds {
+		if err := r.Apply(r.View().Index()+1, state.Entry{At: r.now, Command: c}).Err; err != nil {
+			r.t.Fatal(err)
+		}
+	}
+}
+
+// newTable changes the routes, and lets some routers acknowledge that.
+func (r *rack) newTable(nodes string) {
+	host := strings.Repeat("a", int(r.View().Index()))
+	r.must(state.SetRoutes{App: "shop",
+		Routes: []api.Route{{Key: api.ServiceKey{App: "shop", Service: "web"}, Hosts: []string{host}}}})
+	for _, id := range nodes {
+		r.must(state.AckRoutes{Node: api.NodeID(id), Version: r.View().RoutesVersion()})
+	}
+}
+
+// after lets time pass, runs the step only when it asks for that, and checks the conditions.
+func (r *rack) after(d time.Duration, want string) {
+	r.t.Helper()
+	end := r.now.Add(d)
+	for ; !r.now.IsZero() && !r.now.After(end); r.now = r.watch.Due {
+		cmds, _ := r.watch.Step(r.View(), state.Changes{}, steps.Input{Now: r.now})
+		r.must(cmds...)
+	}
+	r.now = end
+	var got []string
+	for n := range r.View().Nodes() {
+		for _, c := range n.Conditions {
+			got = append(got, strings.TrimSpace(n.Name+" "+condition.Label(&c)+" "+string(c.Effect)))
+		}
+	}
+	if strings.Join(got, ", ") != want {
+		r.t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestALateRouter(t *testing.T) {
+	r := newRack(t, "abc")
+	r.newTable("")
+	r.after(time.Minute, "") // no router has got the table
+	for range 5 {            // c is always one table behind
+		r.must(state.AckRoutes{Node: "c", Version: r.View().RoutesVersion()})
+		r.newTable("ab")
+		r.after(15*time.Second, "")
+	}
+	r.newTable("ab")
+	r.after(5*time.Second, "c router late avoid")
+	r.watch = Watch{} // a new leader
+	r.after(time.Second, "c router late avoid")
+	r.newTable("abc")
+	r.after(0, "")
+}
+
+func TestTheRightEndOfABrokenPathIsBlamed(t *testing.T) {
+	for _, c := range []struct{ nodes, reports, want string }{
+		{"abc", "a>c b>c c>ab", "c network broken evacuate"},
+		{"abc", "a>c b>c", "c network broken evacuate"},
+		{"abc", "c>ab", "a network broken, b network broken"},
+		{"ab", "a>b b>a", "a network broken, b network broken"},
+		{"abc", "a>bc b>ac c>ab", "a network broken, b network broken, c network broken"},
+		{"abcde", "a>de b>de c>de d>abc e>abc", "d network broken evacuate, e network broken evacuate"},
+	} {
+		r := newRack(t, c.nodes)
+		for report := range strings.FieldsSeq(c.reports) {
+			cmd := state.ReportPaths{Node: api.NodeID(report[:1])}
+			for _, to := range report[2:] {
+				cmd.Paths.Broken = append(cmd.Paths.Broken, api.BrokenPath{To: api.NodeID(to)})
+			}
+			r.must(cmd)
+		}
+		r.after(time.Second, "") // the nodes have only just arrived
+		r.after(retestMax, c.want)
+		for _, id := range c.nodes {
+			r.must(state.ReportPaths{Node: api.NodeID(id)})
+		}
+		r.after(0, "")
+	}
+}
+
+func TestAFlappingNode(t *testing.T) {
+	for _, c := range []struct {
+		nodes, cut string
+		gap        time.Duration
+		want       string
+	}{
+		{"abc", "c", 12 * time.Second, "c agent flapping evacuate"},
+		{"a", "a", time.Minute, "a agent flapping evacuate"},
+		{"abc", "c", 3 * time.Minute, ""},
+		{"abc", "abc", time.Minute, ""},
+		{"abc", "bc", time.Minute, ""},
+	} {
+		r := newRack(t, c.nodes)
+		for range flapCount {
+			r.after(c.gap, "")
+			for _, id := range c.cut {
+				r.must(state.MarkSilent{Node: api.NodeID(id), From: api.NodeReady, To: api.NodeUnreachable})
+				if len(c.cut) > 1 {
+					r.after(time.Second, "") // the leader notices one after the other
+				}
+				r.must(state.SetNodeStatus{Node: api.NodeID(id), Status: api.NodeReady})
+			}
+		}
+		r.after(4*time.Minute, c.want)
+		r.after(time.Minute, "")
+	}
+}
