@@ -18,6 +18,8 @@ type Cluster struct {
 	held  []api.Grant
 	table []nodeRow
 	marks []mark
+	// sick has the nodes that work avoids, with a description of their worst condition.
+	sick map[int32]string
 
 	classes map[string]int32 // by pool, labels and attributes
 	samples []*api.Node      // one node of each class
@@ -45,6 +47,7 @@ type nodeRow struct {
 	tie         uint32
 	status      status
 	diskFull    bool  // or nearly
+	sick        bool  // see Cluster.sick
 	addresses   int16 // that are free
 }
 
@@ -56,6 +59,7 @@ const (
 	ready status = iota
 	gone
 	down
+	unusable
 	draining
 	cordoned
 )
@@ -64,6 +68,8 @@ func statusOf(n *api.Node) status {
 	switch {
 	case n.Status != api.NodeReady:
 		return down
+	case n.Conditions.With(api.NodeEffectUnusable) != nil:
+		return unusable
 	case n.Draining:
 		return draining
 	case n.Cordoned:
@@ -84,7 +90,7 @@ const shapesMax = 256
 // NewCluster returns a Cluster with all nodes of a state.
 func NewCluster(s State) *Cluster {
 	c := &Cluster{index: map[api.NodeID]int32{}, classes: map[string]int32{},
-		shapes: map[string]*shape{}, many: manyBuckets}
+		shapes: map[string]*shape{}, many: manyBuckets, sick: map[int32]string{}}
 	for n := range s.Nodes() {
 		c.load(s, n)
 	}
@@ -98,6 +104,7 @@ func (c *Cluster) Update(s State, nodes []api.NodeID) {
 			c.load(s, n)
 		} else if i, known := c.index[id]; known && c.nodes[i] != nil {
 			c.nodes[i], c.byID, c.table[i].status = nil, nil, gone
+			delete(c.sick, i)
 			c.changed(i)
 		}
 	}
@@ -118,7 +125,7 @@ func (c *Cluster) load(s State, n *api.Node) {
 	if c.nodes[i] != n {
 		m := &c.table[i]
 		c.nodes[i], m.class, m.avail, m.status = n, c.classOf(n), n.Available(), statusOf(n)
-		m.diskFull = n.DiskAtLeast(api.DiskNearlyFull)
+		c.loadConditions(i, n)
 	}
 	used := s.Used(n.ID)
 	c.table[i].free, c.held[i] = c.table[i].avail.Sub(used.Amount), used.Grant

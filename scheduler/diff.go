@@ -157,6 +157,7 @@ func (d *diff) request(s State, spec *api.ServiceSpec, release api.ReleaseID) *r
 			q.failed = append(q.failed, p.Node)
 		}
 	}
+	q.urgent = d.urgent(release)
 	if keepsData(spec) {
 		q.volumeNode = volumeNode(s, d.svc.Key, spec)
 		q.returns = s.Returns(spec.HomeIn(d.svc.Key.App), q.volumeNode, api.KindService)

@@ -10,18 +10,11 @@ import "slipway/api"
 // diskFull is the refusal of such a node. It is the last one that is checked, so the node suits in all other ways.
 var diskFull = refusal{badStatus, "short of free disk space"}
 
-// checkDisk returns why the disk of a node has no room for a copy, or candidate.
-func (sh *shape) checkDisk(c *Cluster, i int32) int32 {
-	if c.table[i].diskFull {
-		return sh.cause(diskFull)
-	}
-	return candidate
-}
-
-// suitsButForDisk reports whether a node can take a copy that has no other place.
+// suitsButForDisk reports whether a node can take a copy that has no other place, although it may be short of
+// disk space or sick.
 func (sh *shape) suitsButForDisk(i int32) bool {
 	why := sh.nodeResults[i].why
-	return why == candidate || why >= 0 && sh.causes[why] == diskFull
+	return why == candidate || why >= 0 && sh.causes[why] == diskFull || sh.isLastChoice(i)
 }
 
 // minds reports whether the disk of a node is too full for the copies of a request.
@@ -47,7 +40,7 @@ func (d *diff) predecessor(h slotHistory) *api.Process {
 // nextInPlace returns the node on which a copy ran, if only its disk speaks against it. It is for a search that has
 // found no other node.
 func (s *search) nextInPlace(last *api.Process, salt int) (int32, *api.Grant, bool) {
-	if last == nil || last.Observed.Started.IsZero() || s.q.volumeNode != "" {
+	if last == nil || last.Observed.Started.IsZero() || s.q.volumeNode != "" || s.q.urgent <= 0 {
 		return 0, nil, false
 	}
 	return s.nextDespiteDisk(last.Node, salt)

@@ -32,6 +32,7 @@ const (
 	wrongPlatform                           // "its image is for linux/arm64, and 3 nodes are not"
 	propertyFull                            // "3 nodes have all copies they may have per node.label.zone"
 	oldAgent                                // "the agent of 3 nodes is too old for its manifest"
+	lastChoice                              // "3 nodes are sick (router late)"
 )
 
 // reasons collects why copies of a service wait.
@@ -226,7 +227,7 @@ func (r *reasons) phrase(why refusal, n int) string {
 		nodes, verb = "1 node", "is"
 	}
 	switch why.kind {
-	case badStatus:
+	case badStatus, lastChoice:
 		return fmt.Sprintf("%s %s %s", nodes, verb, why.what)
 	case wrongPool:
 		return fmt.Sprintf("%s %s not %s", nodes, verb, why.what)

@@ -87,7 +87,9 @@ func (sh *shape) check(c *Cluster, i int32, k classResult) int32 {
 	case k.why != candidate:
 		return k.why
 	case m.status == down:
-		return sh.cause(refusal{badStatus, "down"})
+		return sh.cause(refusal{badStatus, string(c.nodes[i].Status)})
+	case m.status == unusable:
+		return sh.cause(refusal{badStatus, c.sick[i]})
 	case m.status == draining:
 		return sh.cause(refusal{badStatus, "draining"})
 	case m.status == cordoned:
@@ -104,7 +106,7 @@ func (sh *shape) check(c *Cluster, i int32, k classResult) int32 {
 			return sh.cause(r)
 		}
 	}
-	return sh.checkDisk(c, i)
+	return sh.checkConditions(c, i)
 }
 
 // short returns the resource that is insufficient, "" for none.

@@ -110,6 +110,7 @@ func (s *search) refusal(i int32) refusal {
 	switch why := s.sh.nodeResults[i].why; {
 	case s.q.volumeNode != "" && s.q.volumeNode != s.c.ids[i]:
 		return refusal{volumeElsewhere, s.volumeNodeName()}
+	case s.sh.isLastChoice(i) && !s.shuns(i):
 	case why >= 0 && (s.sh.causes[why] != diskFull || s.minds(i)):
 		return s.sh.causes[why]
 	}
@@ -230,8 +231,9 @@ func (s *search) shortcomings(i int32) []api.Shortcoming {
 	for _, state := range []struct {
 		holds bool
 		word  string
-	}{{n.Status != api.NodeReady, "down"}, {n.Draining, "draining"}, {n.Cordoned, "cordoned"},
-		{s.minds(i), diskFull.what}} {
+	}{{n.Status != api.NodeReady, string(n.Status)}, {n.Draining, "draining"}, {n.Cordoned, "cordoned"},
+		{s.minds(i), diskFull.what},
+		{s.c.table[i].status == unusable || s.shuns(i) && !s.minds(i), s.c.sick[i]}} {
 		if state.holds {
 			add(refusal{badStatus, state.word})
 		}
@@ -269,7 +271,7 @@ func lack(name string, needs, has int64, unit func(int64) string) []api.Shortcom
 // name returns the filter that a refusal belongs to.
 func (r refusal) name() string {
 	switch r.kind {
-	case badStatus:
+	case badStatus, lastChoice:
 		return "status"
 	case wrongPool:
 		return "pool"
@@ -294,7 +296,7 @@ func (r refusal) name() string {
 // text describes a refusal, independent of the number of nodes.
 func (r refusal) text(ask api.Amount) string {
 	switch r.kind {
-	case badStatus:
+	case badStatus, lastChoice:
 		return "the node is " + r.what
 	case wrongPool:
 		return "the node is not " + r.what

@@ -119,7 +119,7 @@ func (s *search) fullNodes() []int32 {
 	var out []int32
 	for _, i := range s.c.inOrder() {
 		if why := s.sh.nodeResults[i].why; why >= 0 && s.sh.causes[why].kind.scarce() && s.serviceRefusal(i) == (refusal{}) &&
-			(s.q.volumeNode == "" || s.q.volumeNode == s.c.ids[i]) && !s.minds(i) {
+			(s.q.volumeNode == "" || s.q.volumeNode == s.c.ids[i]) && !s.minds(i) && !s.shuns(i) {
 			out = append(out, i)
 		}
 	}

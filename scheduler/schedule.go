@@ -282,7 +282,7 @@ func (r *run) copy(slot int, node api.NodeID, h slotHistory, g *api.Grant) api.C
 
 // pending assigns a node to a one-off or a build, or records why there is none.
 func (r *run) pending(p *api.Process) {
-	q := &request{key: p.Key(), spec: &api.ServiceSpec{Name: p.Service}, ask: p.Ask}
+	q := &request{key: p.Key(), spec: &api.ServiceSpec{Name: p.Service}, ask: p.Ask, urgent: 1}
 	if p.Kind == api.KindBuild {
 		if why := r.buildLacks(p); why != "" {
 			r.plan.Pending[p.ID] = why

@@ -20,6 +20,8 @@ type request struct {
 	volumeNode api.NodeID
 	// returns means that volumeNode may be cordoned or draining.
 	returns bool
+	// urgent is how many more of the copies may go to a sick node if no healthy one can take them.
+	urgent int
 	// barred returns why a node cannot take this copy, for reasons that are not in its shape. It can be nil.
 	barred func(api.NodeID) string
 }
@@ -289,7 +291,7 @@ func (s *search) next(salt int) (int32, *api.Grant, bool) {
 	}
 	b, best, ok := s.choose()
 	if !ok {
-		return 0, nil, false
+		return s.nextSick(salt)
 	}
 	i := best.node
 	if s.c.marks[i].special {
@@ -322,6 +324,7 @@ func (s *search) place(i int32, salt int) *api.Grant {
 		s.placed(s.c.ids[i])
 	}
 	s.c.marks[i].own++
+	s.q.urgent--
 	s.dirty = append(s.dirty, i)
 	s.addCopies(i, 1)
 	s.reconsider(i)

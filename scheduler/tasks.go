@@ -165,6 +165,9 @@ func (r *taskRun) place(w *Work, share float64) bool {
 		q.barred = w.Barred
 	}
 	key := fullKey{r.cluster.shapeOfKind(r.state, w.Spec, q.ask, api.KindTask), q.volumeNode}
+	if !r.hasHealthyNode(key) {
+		q.urgent = w.Ready
+	}
 	starves, most := r.starves(w), w.Ready-len(w.On)
 	for _, l := range w.Limits {
 		if most = min(most, l.Admits()); most > 0 {
@@ -272,6 +275,18 @@ func (r *taskRun) possible(key fullKey) int32 {
 	return -1
 }
 
+// hasHealthyNode reports whether tasks can do without sick nodes. They wait for their turn on a healthy node, because a
+// node where tasks fail fast always has room, and would use up the attempts of a whole job.
+func (r *taskRun) hasHealthyNode(key fullKey) bool {
+	if len(r.cluster.sick) == 0 {
+		return true
+	}
+	return slices.ContainsFunc(r.cluster.inOrder(), func(i int32) bool {
+		_, ok := r.withoutTasks(key, i)
+		return ok && !r.cluster.table[i].sick
+	})
+}
+
 // impossible says why no node could take a task.
 func (r *taskRun) impossible(key fullKey) api.JobWait {
 	nodes := newSearch(r.cluster, key.shape, &request{spec: key.shape.spec, ask: key.shape.ask, volumeNode: key.node})
@@ -290,8 +305,8 @@ func devicesText(spec *api.ServiceSpec) (text string) {
 func (r *taskRun) withoutTasks(key fullKey, i int32) (*api.Grant, bool) {
 	c, sh := r.cluster, key.shape
 	why := sh.nodeResults[i].why
-	if why == absent || why >= 0 && !sh.causes[why].kind.scarce() || key.node != "" && key.node != c.ids[i] ||
-		!sh.ask.Fits(c.table[i].avail) {
+	if why == absent || why >= 0 && !sh.causes[why].kind.scarce() && !sh.isLastChoice(i) ||
+		key.node != "" && key.node != c.ids[i] || !sh.ask.Fits(c.table[i].avail) {
 		return nil, false
 	}
 	used := r.state.Used(c.ids[i])
@@ -308,6 +323,7 @@ func (r *taskRun) keepRoom(key fullKey) {
 	c, sh := r.cluster, key.shape
 	best, least := int32(-1), int64(0)
 	var grant *api.Grant
+	onlyHealthy := r.hasHealthyNode(key)
 	for _, i := range c.inOrder() {
 		m := &c.table[i]
 		lack := sh.ask.Sub(m.free)
@@ -315,7 +331,7 @@ func (r *taskRun) keepRoom(key fullKey) {
 		if len(sh.spec.Devices) > 0 {
 			lacks += pointsFit * int64(len(c.held[i].Devices))
 		}
-		if best >= 0 && lacks >= least {
+		if best >= 0 && lacks >= least || m.sick && onlyHealthy {
 			continue
 		}
 		if g, ok := r.withoutTasks(key, i); ok {

@@ -237,6 +237,9 @@ func restarted(v *state.View, a *api.App, name string) ([]api.ServiceSpec, error
 		}
 		services = []api.ServiceSpec{*spec}
 	}
+	if err := checkCanStartAgain(v, a.Name, services); err != nil {
+		return nil, err
+	}
 	return services, checkRestart(v, a, services)
 }
 

@@ -74,3 +74,57 @@ func TestManyListedMachinesThatAreDownAreReplacedSlowly(t *testing.T) {
 	g.pass(10 * time.Minute)
 	g.eligibleAre(3)
 }
+
+func TestUnreachableMachinesAreReplaced(t *testing.T) {
+	for vanished, after := range map[bool]time.Duration{true: 5 * time.Minute, false: 75 * time.Minute} {
+		g, ids := fullPool(t, 2)
+		for _, id := range ids {
+			g.End(id)
+			if err := g.Apply(state.MarkSilent{Node: id, From: api.NodeReady, To: api.NodeUnreachable}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if vanished {
+			clear(g.cloud.machines)
+		}
+		g.pass(after / 10)
+		g.removedAre(ids, 0)
+		g.pass(after - after/10)
+		g.removedAre(ids, 2)
+		g.eligibleAre(2)
+	}
+}
+
+func (g *growing) breakEngines(ids []api.NodeID) {
+	hung := api.NodeConditions{{Part: api.NodeEngine, Reason: "hung", Effect: api.NodeEffectUnusable}}
+	for _, id := range ids {
+		if err := g.Apply(state.SetConditions{Node: id, Conditions: hung}); err != nil {
+			g.t.Fatal(err)
+		}
+	}
+}
+
+func TestUnusableMachinesAreReplaced(t *testing.T) {
+	for broken, after := range map[int]time.Duration{1: 10 * time.Minute, 3: time.Hour} {
+		g, ids := fullPool(t, 3)
+		g.breakEngines(ids[:broken])
+		g.pass(after - time.Minute)
+		g.removedAre(ids, 0)
+		g.pass(2 * time.Minute)
+		g.removedAre(ids, 1)
+		g.pass(15 * time.Minute)
+		g.eligibleAre(3)
+	}
+}
+
+func TestAnUnusableMachineWithDataStays(t *testing.T) {
+	g, ids := fullPool(t, 1)
+	g.play("release two web=1 volume")
+	g.play("promote two")
+	g.pass(time.Minute)
+	g.breakEngines(ids)
+	g.pass(12 * time.Minute)
+	if n, ok := g.State.View().Node(ids[0]); !ok || n.Draining {
+		t.Errorf("the node is given up: %+v", n)
+	}
+}

@@ -5,6 +5,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pools"
+	"slipway/internal/condition"
 	"slipway/raftstore/state"
 	"slipway/server/steps/edge"
 )
@@ -20,12 +21,14 @@ func (s *step) advance(m *pools.Machine) {
 		switch {
 		case !joined:
 			s.move(m, pools.Removing, Remove, "its node was removed from the rack")
-		case n.Status == api.NodeDown:
+		case n.Status != api.NodeReady:
 			s.replace(m, n)
 		case m.Phase == pools.Cordoned || m.Phase == pools.Drained:
 			s.empty(m, n)
 		case n.Ending != "" && n.Draining:
 			s.move(m, pools.Cordoned, "", "%s", n.Ending)
+		case unusable(n) != nil:
+			s.retire(m, unusable(n))
 		case listed > 1 && !s.many() && !s.keepsData(m.ID):
 			s.move(m, pools.Cordoned, "", "its provider has made %d machines of this name, so another one replaces them", listed)
 		}
@@ -76,28 +79,52 @@ func (s *step) await(m *pools.Machine, n *api.Node, listed bool) {
 	}
 }
 
-// replace gives back a machine whose node is down. A node with data stays on record until an operator removes it.
+// replace gives back a machine whose node is silent. A node with data stays on record until an operator removes it.
 func (s *step) replace(m *pools.Machine, n *api.Node) {
-	down := s.since(n.Since)
-	due := s.vanished(n) || down >= downMax && !s.many() || down >= manyMax && !s.replacing()
-	if due && !s.keepsData(m.ID) {
-		s.move(m, pools.Removing, Remove, "its node has been down for %s", s.Now.Sub(n.Since).Round(time.Second))
+	since := silentSince(n)
+	if (s.vanished(n) || s.overdue(since)) && !s.keepsData(m.ID) {
+		s.move(m, pools.Removing, Remove, "its node has been %s for %s", n.Status, s.Now.Sub(since).Round(time.Second))
 	}
 }
 
-// vanished reports whether the machine of a node is gone: the node is down, and its provider has not listed it since.
+// retire drains a machine that stays unusable, so that it is given back. Its copies may still be serving.
+func (s *step) retire(m *pools.Machine, c *api.NodeCondition) {
+	if s.overdue(c.Since) && !s.keepsData(m.ID) {
+		s.move(m, pools.Cordoned, "", "its node has been unusable for %s: %s", s.Now.Sub(c.Since).Round(time.Second),
+			condition.Label(c))
+	}
+}
+
+// overdue reports whether a machine has been out of order for long enough to be replaced.
+func (s *step) overdue(since time.Time) bool {
+	return s.since(since) >= downMax && !s.many() || s.since(since) >= manyMax && !s.replacing()
+}
+
+func unusable(n *api.Node) *api.NodeCondition { return n.Conditions.With(api.NodeEffectUnusable) }
+
+// silentSince returns when a node fell silent. It may have changed between unreachable and down since then.
+func silentSince(n *api.Node) time.Time {
+	if n.Outage != nil {
+		return n.Outage.Since
+	}
+	return n.Since
+}
+
+// vanished reports whether the machine of a node is gone: the node is silent, and its provider no longer lists it.
 func (s *step) vanished(n *api.Node) bool {
-	if n.Status != api.NodeDown || s.List.Machines[n.ID] > 0 {
+	if n.Status == api.NodeReady || s.List.Machines[n.ID] > 0 {
 		return false
 	}
 	_, provided := s.f.Machine(n.ID) // no provider lists a node that an operator has added
-	return provided && s.List.Began.After(n.Since) && s.since(n.Since) >= unlisted
+	return provided && s.List.Began.After(silentSince(n)) && s.since(silentSince(n)) >= unlisted
 }
 
 // replacing reports whether a machine comes or goes, or the last new one has failed to join.
 func (s *step) replacing() bool {
 	for _, m := range s.f.Machines {
-		if m.Phase.Coming() || m.Phase == pools.Removing {
+		n, joined := s.v.Node(m.ID)
+		retires := joined && n.Status == api.NodeReady && n.Draining && unusable(n) != nil
+		if m.Phase.Coming() || m.Phase == pools.Removing || retires {
 			return true
 		}
 	}
@@ -120,7 +147,8 @@ func (s *step) empty(m *pools.Machine, n *api.Node) {
 		s.move(m, pools.Drained, "", "%s", m.Reason)
 	case m.Phase == pools.Drained && !live && n.Ending == "" && s.holdsData(n.ID):
 		s.move(m, pools.Ready, "", "it has data that the drain has left behind, and that may still be needed")
-	case m.Phase == pools.Drained && !live && s.since(m.Since) >= settle && !s.many() && !s.serves(m):
+	case m.Phase == pools.Drained && !live && s.since(m.Since) >= settle && (!s.many() || unusable(n) != nil) &&
+		!s.serves(m):
 		s.move(m, pools.Removing, Remove, "%s", m.Reason)
 	}
 }

@@ -186,7 +186,7 @@ func (s *step) grow(c count, more int, why string) {
 		case pools.Unneeded:
 			s.move(&m.Machine, pools.Ready, "", "%s", why)
 		case pools.Cordoned, pools.Drained:
-			if n, _ := s.v.Node(m.ID); lack > 0 && s.List.Machines[m.ID] == 1 && n.Ending == "" {
+			if n, _ := s.v.Node(m.ID); lack > 0 && s.List.Machines[m.ID] == 1 && n.Ending == "" && unusable(n) == nil {
 				s.move(&m.Machine, pools.Ready, "", "%s", why)
 				lack--
 			}

@@ -156,7 +156,7 @@ func (s *step) contradicted() api.NodeID {
 	return ""
 }
 
-// many reports whether so many nodes are down at once that the fault is probably not theirs. Then the pool does not
+// many reports whether so many nodes fail at once that the fault is probably not theirs. Then the pool does not
 // shrink, and is slow to replace them. Machines that have vanished are not in doubt, and do not count.
 func (s *step) many() bool {
 	down, all := 0, 0
@@ -165,7 +165,7 @@ func (s *step) many() bool {
 			continue
 		}
 		all++
-		if n.Status == api.NodeDown {
+		if n.Status != api.NodeReady || unusable(n) != nil {
 			down++
 		}
 	}

@@ -218,12 +218,19 @@ func (p *pass) add() state.Command {
 }
 
 // home returns the node for another standby: in the zone with the fewest copies, the one with the most free memory. It
-// is nil if no node has room.
+// is nil if no node has room. A sick node is the last choice.
 func (p *pass) home() (best *api.Node) {
 	free := func(n *api.Node) api.Bytes { return p.v.RoomOn(n).Memory }
+	healthy := func(n *api.Node) bool { return n.Conditions.With(api.NodeEffectAvoid) == nil }
 	for n := range p.v.Nodes() {
 		if state.HasCopyOn(p.r, n.ID) || n.DiskAtLeast(api.DiskNearlyFull) ||
 			steps.NoRoom(p.v, n.ID, p.spec, api.Amount{}) != "" {
+			continue
+		}
+		if best != nil && healthy(n) != healthy(best) {
+			if healthy(n) {
+				best = n
+			}
 			continue
 		}
 		if best == nil ||
