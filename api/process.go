@@ -234,6 +234,9 @@ type RunSpec struct {
 	Restore BackupID `json:"restore,omitzero" since:"12"`
 	// Env has variables for this process alone, as JSON, encrypted like Sealed. They override those of the release.
 	Env []byte `json:"env,omitempty" since:"5"`
+	// First is set if the process repeats one that its node could not start. It is the ID of the first attempt, for which
+	// Sealed and Env were encrypted.
+	First ProcessID `json:"first,omitzero" since:"14"`
 }
 
 // Hook is a point of a deployment at which a service may run a command once.

@@ -101,6 +101,7 @@ func (c *change) loseProcesses(cmd LoseProcesses) *api.Error {
 	for _, id := range cmd.Processes {
 		if p, ok := c.Process(id); ok && p.Live() && p.Node == n.ID {
 			c.loseProcess(id, cmd.Reason)
+			c.retryLost(id)
 		}
 	}
 	return nil

@@ -140,6 +140,9 @@ func (c *change) updateProcesses(cmd UpdateProcesses) *api.Error {
 		default:
 			c.observe(p, status.ProcessStatus)
 			c.noteSeen(p, status.Seen)
+			if status.NodeFault && p.Live() {
+				c.retryLost(id)
+			}
 		}
 	}
 	return nil

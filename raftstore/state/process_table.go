@@ -52,7 +52,7 @@ func (v *View) LiveOf(k api.ServiceKey) iter.Seq[*api.Process] {
 func (v *View) HookRun(d api.DeploymentID, k api.ServiceKey, hook api.Hook) (*api.Process, bool) {
 	for p := range v.ProcessesOf(k) {
 		if p.Run != nil && p.Run.Hook == hook && p.Run.Deployment == d {
-			return p, true
+			return v.LastAttempt(p), true
 		}
 	}
 	return nil, false

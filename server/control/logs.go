@@ -194,10 +194,22 @@ func (s *Server) buildLog(ctx context.Context, q api.LogQuery, build api.BuildID
 		nodes, _ := logNodes(s.cfg.Store.View(), q, s.cfg.Now())
 		return s.history(ctx, q, nodes, lines)
 	}
-	return s.followLogs(ctx, logFollow{query: q, send: lines, ended: func(v *state.View) bool {
+	for {
+		err := s.followLogs(ctx, logFollow{query: q, send: lines, ended: func(v *state.View) bool {
+			b, ok := v.Build(build)
+			return !ok || b.Status.Ended() || b.Process != q.Process
+		}})
+		v := s.cfg.Store.View()
 		b, ok := v.Build(build)
-		return !ok || b.Status.Ended()
-	}})
+		if !ok || b.Process == q.Process || ctx.Err() != nil {
+			return err
+		}
+		// Its node has failed, and the build starts again.
+		if b, err = s.waitBuildStarted(ctx, v, b, lines); err != nil {
+			return err
+		}
+		q.Process = b.Process
+	}
 }
 
 // logFollow describes a client that follows logs.

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 
@@ -72,7 +73,7 @@ func (s *Secrets) Command(p *api.Process) ([]string, error) {
 	if p.Run == nil {
 		return nil, nil
 	}
-	return open[[]string](s.keyring, p.Run.Sealed, "process/"+string(p.ID))
+	return open[[]string](s.keyring, p.Run.Sealed, "process/"+string(cmp.Or(p.Run.First, p.ID)))
 }
 
 // SealCommand sets the sealed part of a one-off.
@@ -87,7 +88,7 @@ func (s *Secrets) Variables(p *api.Process) (map[string]string, error) {
 	if p.Run == nil {
 		return nil, nil
 	}
-	return open[map[string]string](s.keyring, p.Run.Env, "variables/"+string(p.ID))
+	return open[map[string]string](s.keyring, p.Run.Env, "variables/"+string(cmp.Or(p.Run.First, p.ID)))
 }
 
 // SealVariables sets the additional variables of a one-off.

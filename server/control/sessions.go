@@ -220,11 +220,10 @@ func (s *Server) attach(stream sessionStream, open *pb.Open) error {
 		return api.Errorf(api.CodeInvalid,
 			"process %s is not a one-off; to open a shell in it, run: slipway exec %s -a %s -- sh", p.ID, p.ID, a.Name)
 	}
-	if p, err = s.waitProcess(ctx, v, p.ID, func(p *api.Process) bool {
-		return p.Observed.State >= api.StateRunning
-	}); err != nil {
+	if p, err = s.waitStarted(ctx, v, p.ID); err != nil {
 		return err
 	}
+	open.Process = string(p.ID)
 	open.Service = string(p.Service)
 	if p.Run != nil && p.Run.Author != s.cfg.Callers.Actor(ctx) { // the caller's own are recorded already
 		s.noteSession(ctx, v, state.NoteSession{App: a.Name, Object: open.Process,
