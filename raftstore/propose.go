@@ -31,6 +31,8 @@ type proposal struct {
 	done    chan answer // capacity 1
 	// term is the only term in which it may be committed, because it depends on what was read then; 0 allows any.
 	term uint64
+	// repeatable means that it has a request ID, so it is applied once however often it is proposed.
+	repeatable bool
 }
 
 type answer struct {
@@ -51,7 +53,7 @@ func (s *Store) Propose(ctx context.Context, e state.Entry) (state.Result, error
 	}
 	whole, call := initialResult(parts, refused), callOf(ctx)
 	for _, b := range parts {
-		results, err := s.apply(ctx, proposal{encoded: b, count: 1, term: call.Term()})
+		results, err := s.apply(ctx, proposal{encoded: b, count: 1, term: call.Term(), repeatable: e.Request != ""})
 		call.proposed(err) // also if it was rejected, because that happens in the log too
 		if err != nil {
 			return state.Result{}, err
@@ -156,6 +158,8 @@ func (s *Store) submit(ctx context.Context, p proposal) error {
 		return api.Errorf(api.CodeUnavailable, "the change was not proposed: %w", context.Cause(ctx))
 	case <-s.closed:
 		return errClosed()
+	case <-s.watchdog.silenced:
+		return s.explain(raft.ErrNotLeader)
 	}
 }
 
@@ -169,6 +173,11 @@ func (s *Store) answer(ctx context.Context, p proposal) ([]state.Result, error) 
 			"the change may have been applied; repeat it with the same request ID: %w", context.Cause(ctx))
 	case <-s.grouped:
 		return nil, errClosed()
+	case <-s.watchdog.silenced: // Raft never answers while its disk hangs
+		if p.repeatable {
+			return nil, s.explain(raft.ErrNotLeader)
+		}
+		return nil, s.explain(errSilenced)
 	}
 }
 

@@ -50,12 +50,14 @@ func (c *confirmations) wait(ctx context.Context, confirm func() error) error {
 }
 
 // awaitConfirmation waits for a future of Raft, or until ctx ends.
-func awaitConfirmation(ctx context.Context, f raft.Future) error {
+func (s *Store) awaitConfirmation(ctx context.Context, f raft.Future) error {
 	done := make(chan error, 1)
 	go func() { done <- f.Error() }() // Raft answers every future, at the latest when it stops
 	select {
 	case err := <-done:
 		return err
+	case <-s.watchdog.silenced:
+		return raft.ErrNotLeader
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}

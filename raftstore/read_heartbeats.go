@@ -3,6 +3,7 @@ package raftstore
 import (
 	"io"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -20,7 +21,10 @@ type heartbeats struct {
 }
 
 // confirmedHeartbeat says when a confirmed heartbeat was sent, and in which term.
-type confirmedHeartbeat struct{ sent, term uint64 }
+type confirmedHeartbeat struct {
+	sent, term uint64
+	answered   time.Time
+}
 
 // newHeartbeats returns the heartbeats of a transport.
 func newHeartbeats(t raft.Transport) *heartbeats {
@@ -50,7 +54,7 @@ func (h *heartbeats) AppendEntries(
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if last := h.lastConfirmed[id]; last.term < args.Term || last.term == args.Term && last.sent < sent {
-		h.lastConfirmed[id] = confirmedHeartbeat{sent, args.Term}
+		h.lastConfirmed[id] = confirmedHeartbeat{sent, args.Term, time.Now()}
 		close(h.moved)
 		h.moved = make(chan struct{})
 	}
@@ -99,4 +103,11 @@ func (h *heartbeats) Close() error {
 		return c.Close()
 	}
 	return nil
+}
+
+// Contact returns when another server last confirmed a heartbeat or entries of this one; zero for never.
+func (s *Store) Contact(id string) time.Time {
+	s.heartbeats.mu.Lock()
+	defer s.heartbeats.mu.Unlock()
+	return s.heartbeats.lastConfirmed[raft.ServerID(id)].answered
 }

@@ -225,7 +225,7 @@ func (s *Store) IsLeader() bool { return s.raft.State() == raft.Leader }
 
 // Barrier returns when all entries committed before the call are applied here.
 func (s *Store) Barrier(ctx context.Context) error {
-	if err := awaitConfirmation(ctx, s.raft.Barrier(applyTimeout)); err != nil {
+	if err := s.awaitConfirmation(ctx, s.raft.Barrier(applyTimeout)); err != nil {
 		return s.explain(err)
 	}
 	return nil

@@ -12,6 +12,7 @@ type watchdog struct {
 	gate        *gate
 	leading     chan bool     // capacity 1, what LeaderChanges returns
 	ended       chan struct{} // closed when the loop has ended
+	silenced    chan struct{} // closed when the server is silenced
 	leaderSince time.Time     // since when this server is the leader; zero if it is not
 	checked     time.Time     // time of the last check
 	countFrom   time.Time     // start of the time that counts; see checkProgress
@@ -24,7 +25,8 @@ type watchdog struct {
 }
 
 func newWatchdog() *watchdog {
-	return &watchdog{gate: &gate{}, leading: make(chan bool, 1), ended: make(chan struct{})}
+	return &watchdog{gate: &gate{}, leading: make(chan bool, 1), ended: make(chan struct{}),
+		silenced: make(chan struct{})}
 }
 
 // watch runs until the replica is closed, or dead.
@@ -130,17 +132,18 @@ func (s *Store) do(do step, why string) bool {
 	switch do {
 	case stepOffer:
 		w.offered = time.Now()
-		log.Warn("leadership offered", "cause", why)
 		go func() { // ends when Raft answers: never, if its loop hangs
+			log.Warn("leadership offered", "cause", why)
 			if err := s.raft.LeadershipTransfer().Error(); err != nil {
 				log.Warn("leadership not taken", "err", err)
 			}
 		}()
 	case stepSilence:
-		log.Error("replica stopped", "cause", why)
 		w.gate.shut.Store(true)
 		w.shutdown = s.raft.Shutdown()
+		close(w.silenced)
 		w.lead(false)
+		log.Error("replica stopped", "cause", why) // last, because the log may be on the same disk
 	case stepDie:
 		w.gate.shut.Store(true)
 		w.lead(false)
@@ -155,4 +158,14 @@ func (s *Store) do(do step, why string) bool {
 		return true
 	}
 	return false
+}
+
+// Silenced reports whether this server has left Raft because its disk hangs. It never learns who leads after that.
+func (s *Store) Silenced() bool {
+	select {
+	case <-s.watchdog.silenced:
+		return true
+	default:
+		return false
+	}
 }

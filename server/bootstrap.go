@@ -88,7 +88,7 @@ func (s *Server) openStore() (*raftstore.Store, error) {
 		transport, probe = s.link.Transport(), s.link
 	}
 	store, err := raftstore.Open(raftstore.Config{
-		Tune: timing, Transport: transport, Probe: probe, Committed: s.metrics.committed,
+		Tune: timing, Transport: transport, Probe: probe, Committed: s.metrics.committed, Disk: s.cfg.logDisk,
 		Dir: dir, ID: s.identity.Name().ID, Log: s.cfg.Log, Bootstrap: fresh, Loop: s.loopProgress, Died: s.died,
 	})
 	if err == nil && s.link != nil {

@@ -220,6 +220,10 @@ func (s *Server) Servers() ([]api.Server, error) {
 		if s, ok := s.seen[m.ID]; ok {
 			one.Contact = s.last
 		}
+		// Gossip also arrives by way of other servers, so it does not prove that the log reaches this one.
+		if replicated := s.store.Contact(m.ID); !one.Leader && replicated.Before(one.Contact) {
+			one.Contact = replicated
+		}
 		if one.Leader || time.Since(one.Contact) < 3*membersEvery {
 			one.Status = "alive"
 		}

@@ -29,6 +29,7 @@ import (
 	"slipway/internal/history"
 	"slipway/internal/panics"
 	"slipway/raftstore"
+	"slipway/raftstore/boltlog"
 	"slipway/raftstore/keyring"
 	"slipway/raftstore/state"
 	"slipway/server/alerts"
@@ -120,6 +121,8 @@ type Config struct {
 	Transport raft.Transport
 	// settle is how long a CA stays trusted after it stopped signing; 0 means the default of package rotation.
 	settle time.Duration
+	// logDisk is what the log is written to; nil for the disk of the machine.
+	logDisk boltlog.Disk
 	// Died is called once if the replica cannot continue, usually because of its disk. The program must then exit at
 	// once, without waiting for anything. nil only logs the error.
 	Died func(error)
@@ -215,7 +218,7 @@ func (s *Server) open(ctx context.Context) (err error) {
 		return err
 	}
 	s.authority = &authority{view: s.store.View, keyring: s.keyring, life: s.cfg.certificateLife()}
-	if s.forward, err = forward.New(s.store.IsLeader, s.leaderAddr, s.identity, s.cfg.dialOptions()...); err != nil {
+	if s.forward, err = forward.New(s.store.IsLeader, s.forwardAddr, s.identity, s.cfg.dialOptions()...); err != nil {
 		return err
 	}
 	if err := s.openServices(); err != nil {
@@ -316,6 +319,24 @@ func (s *Server) leaderAddr() string {
 		return known.Addr
 	}
 	return ""
+}
+
+// forwardAddr returns where to forward calls. A server whose disk hangs does not learn who leads, so it tries each of
+// the others for a second.
+func (s *Server) forwardAddr() string {
+	if !s.store.Silenced() {
+		return s.leaderAddr()
+	}
+	var others []string
+	for other := range s.store.View().Servers() {
+		if other.ID != s.identity.Name().ID {
+			others = append(others, other.Addr)
+		}
+	}
+	if len(others) == 0 {
+		return ""
+	}
+	return others[time.Now().Second()%len(others)]
 }
 
 // window is the flow-control window: how many bytes a caller may send before they are read. A fixed size turns off

@@ -112,14 +112,14 @@ func (f *Forwarder) Unary(
 	if !known {
 		return next(ctx, request)
 	}
-	for deadline := time.Now().Add(LeaderWait); ; {
-		conn, err := f.awaitLeader(ctx, deadline)
+	for limit := (retryLimit{deadline: time.Now().Add(LeaderWait)}); ; {
+		conn, err := f.awaitLeader(ctx, limit.deadline)
 		if err != nil {
 			return nil, pb.Error(err)
 		}
 		if conn == nil {
 			reply, err := next(ctx, request)
-			if f.shouldRetry(ctx, err, deadline) {
+			if limit.shouldRetry(ctx, err) {
 				continue
 			}
 			return reply, err
@@ -128,7 +128,7 @@ func (f *Forwarder) Unary(
 		var trailer metadata.MD
 		err = conn.Invoke(outgoing(ctx), info.FullMethod, request, reply, grpc.Trailer(&trailer))
 		conn.Calls.Done()
-		if f.shouldRetry(ctx, err, deadline) {
+		if limit.shouldRetry(ctx, err) {
 			continue
 		}
 		if len(trailer) > 0 {
@@ -138,10 +138,26 @@ func (f *Forwarder) Unary(
 	}
 }
 
+// electionWait is how long a call is retried after a leader has refused it.
+const electionWait = 2 * LeaderWait
+
+// retryLimit is the time that a call has to find a leader. It starts again with the first refusal, because a leader
+// whose disk hangs holds a call for a long time before it steps down.
+type retryLimit struct {
+	deadline time.Time
+	refused  bool
+}
+
 // shouldRetry reports, after a short pause, whether to retry a call. That is safe if the server was not the leader any
-// more, or was handing over the leadership: it has changed nothing.
-func (f *Forwarder) shouldRetry(ctx context.Context, err error, deadline time.Time) bool {
-	if status.Code(err) != codes.Aborted || ctx.Err() != nil || time.Now().After(deadline) {
+// more, or was handing over the leadership: it has changed nothing, or the call has a request ID.
+func (l *retryLimit) shouldRetry(ctx context.Context, err error) bool {
+	if status.Code(err) != codes.Aborted || ctx.Err() != nil {
+		return false
+	}
+	if !l.refused {
+		*l = retryLimit{deadline: time.Now().Add(electionWait), refused: true}
+	}
+	if time.Now().After(l.deadline) {
 		return false
 	}
 	sleep(ctx)
