@@ -37,5 +37,5 @@ func (p BrokenPath) Advice() string {
 	case p.Port > 0:
 		return fmt.Sprintf("open UDP port %d between the nodes, in both directions, also at your provider", p.Port)
 	}
-	return "let the addresses of processes through the link, or start the agents with --direct never"
+	return "let the addresses of processes through the link, or start the agents with --direct-routes never"
 }

@@ -139,6 +139,7 @@ var tones = map[string]string{
 	"not renewed": "warn", "behind": "warn", "held": "warn", "blocked": "warn",
 	"unhealthy": "bad", "failed": "bad", "crashed": "bad", "lost": "bad", "down": "bad", "silent": "bad",
 	"deleting": "bad", "no word": "bad", "crashing": "bad", "damaged": "bad", "expired": "bad", "failing": "bad",
+	"unreachable": "bad", "sick": "bad",
 }
 
 func tone(status string) string {

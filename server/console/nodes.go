@@ -53,7 +53,7 @@ func showNode(l *call) (*page, error) {
 	var rows []copyRow
 	for _, p := range info.Processes {
 		row := copyRow{ProcessInfo: p, Number: p.ReleaseNumber}
-		if info.Node.Status == api.NodeDown {
+		if info.Node.Status != api.NodeReady {
 			row.Silent = info.Node.Since
 		}
 		if p.Ended.IsZero() {

@@ -11,6 +11,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/internal/condition"
 	"slipway/internal/panics"
 )
 
@@ -31,14 +32,27 @@ type appCount struct {
 // State returns the status of a node in a word.
 func (n *nodeRow) State() string {
 	switch {
-	case n.Status == api.NodeDown:
-		return "down"
+	case n.Silent():
+		return string(n.Status)
 	case n.Draining:
 		return "draining"
 	case n.Cordoned:
 		return "cordoned"
+	case len(n.Faults()) > 0:
+		return "sick"
 	}
 	return "ready"
+}
+
+// Silent reports whether the node is unreachable or down.
+func (n *nodeRow) Silent() bool { return n.Status != api.NodeReady }
+
+// Faults describes the conditions of the node.
+func (n *nodeRow) Faults() (lines []string) {
+	for _, c := range condition.Of(&n.Node) {
+		lines = append(lines, condition.Label(&c)+": "+c.Message)
+	}
+	return lines
 }
 
 // appRow is an app with its services.
@@ -182,7 +196,7 @@ func (l *call) nodes() (names map[api.NodeID]string, silent map[string]time.Time
 	for i := range nodes {
 		n := &nodes[i]
 		names[n.ID] = cmp.Or(n.Name, string(n.ID))
-		if n.Status == api.NodeDown {
+		if n.Status != api.NodeReady {
 			silent[names[n.ID]] = n.Since
 		}
 	}

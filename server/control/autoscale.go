@@ -46,15 +46,27 @@ func (s *Server) scaleTargets(
 				f.target))
 			continue
 		}
-		need := min(max(low, steps.CopiesFor(f.total, f.target)), scale.Max)
-		out = append(out, fmt.Sprintf("follows %s, which is %.4g%s; a copy is to have %.4g%s, so it needs %d of at most %d",
-			f.name, f.total, f.unit, f.target, f.unit, need, scale.Max))
+		need := needText(max(low, steps.CopiesFor(f.total, f.target)), scale.Max)
+		out = append(out, fmt.Sprintf("follows %s, which is %.4g%s; a copy is to have %.4g%s, so it needs %s",
+			f.name, f.total, f.unit, f.target, f.unit, need))
 		if f.held && f.total > f.target*float64(scale.Count) {
 			out = append(out, "has copies above their target for memory; if more copies do not lower that, the rack "+
 				"removes them again, and you should raise scale.memory or the target")
 		}
 	}
 	return out
+}
+
+// needText compares the number of copies that a load needs with the maximum.
+func needText(need, most int) string {
+	const absurd = 1000 // CopiesFor has a limit too
+	switch {
+	case need <= most:
+		return fmt.Sprintf("%d of at most %d", need, most)
+	case need >= absurd:
+		return fmt.Sprintf("more than its maximum of %d", most)
+	}
+	return fmt.Sprintf("%d, but its maximum is %d", need, most)
 }
 
 // figures returns the loads that a service has targets for.

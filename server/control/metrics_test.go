@@ -266,9 +266,9 @@ func TestWhyTellsLoadTargetAndNeed(t *testing.T) {
 	want := []string{
 		"follows its CPU, which is 210m; a copy is to have 70m, so it needs 3 of at most 4",
 		"follows its memory, which is 200 MiB; a copy is to have 115.2 MiB, so it needs 2 of at most 4",
-		"follows vector(500), which is 500; a copy is to have 10, so it needs 4 of at most 4",
+		"follows vector(500), which is 500; a copy is to have 10, so it needs 50, but its maximum is 4",
 		"loses no copy, because sum( is not known: the query cannot be answered: 1:5: parse error: unclosed left parenthesis",
-		"follows vector(2.495e131), which is 2.495e+131; a copy is to have 15, so it needs 4 of at most 4",
+		"follows vector(2.495e131), which is 2.495e+131; a copy is to have 15, so it needs more than its maximum of 4",
 		"loses no copy, because vector(-3) is not known: it is -3, and a load is not below 0",
 	}
 	if got := told(); !slices.Equal(got, want) {

@@ -10,6 +10,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/server/steps/autoscale"
 	"slipway/server/term"
 	"slipway/server/troubles"
 )
@@ -20,6 +21,7 @@ type troubleWatch struct {
 	leader time.Time // when this server became the leader; zero if it is not
 	memo   troubles.Memo
 	drains []troubles.Drain
+	capped map[api.ServiceKey]autoscale.Capped
 	// found has the troubles of the last search, by key. Records of processes are deleted, and some troubles have no
 	// time in the state, so only this knows how long they have lasted.
 	found map[string]api.Trouble
@@ -30,6 +32,14 @@ func (w *troubleWatch) reset(leader time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.leader, w.memo, w.drains, w.found = leader, troubles.Memo{}, nil, nil
+	w.capped = nil
+}
+
+// NoteCapped stores which services need more copies than their maximum.
+func (s *Server) NoteCapped(capped map[api.ServiceKey]autoscale.Capped) {
+	s.troubleWatch.mu.Lock()
+	defer s.troubleWatch.mu.Unlock()
+	s.troubleWatch.capped = capped
 }
 
 // setDrains stores what the nodes have said about the drains.
@@ -57,6 +67,7 @@ func (s *Server) Troubles(v *state.View, app api.AppName) ([]api.Trouble, error)
 	if in.Leader, in.Drains, in.Memo = w.leader, w.drains, &w.memo; in.Leader.IsZero() {
 		in.Leader = in.Now // its term is just beginning
 	}
+	in.Capped = w.capped
 	list := troubles.Find(v, in)
 	w.date(list, app, in.Now)
 	return list, nil

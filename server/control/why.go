@@ -165,6 +165,8 @@ func (w *whyBuilder) app(a *api.App) {
 // process explains a process, from its end back to its creation.
 func (w *whyBuilder) process(p *api.Process, depth int) {
 	o, id := &p.Observed, string(p.ID)
+	w.nodeFaults(p)
+	w.succession(p)
 	if !p.Live() {
 		w.add(o.Finished, id, "%s", troubles.CauseOfEnd(p))
 	}
@@ -332,11 +334,13 @@ func (w *whyBuilder) service(a *api.App, r *api.Release, spec *api.ServiceSpec) 
 	w.closedPorts(key)
 	var ended []*api.Process
 	for p := range w.view.ProcessesOf(key) {
+		w.nodeFaults(p)
+		w.succession(p)
 		switch {
 		case p.Kind != api.KindService:
 		case !p.Live():
 			ended = append(ended, p)
-		case !p.Ready:
+		case !p.Ready && !p.Stranded():
 			text := "is " + processStatus(p)
 			if p.Observed.Probe != nil {
 				text += "; " + troubles.CauseOfProbe(p.Observed.Probe)

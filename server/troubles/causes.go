@@ -17,6 +17,8 @@ func CauseOfEnd(p *api.Process) string {
 		text = fmt.Sprintf("stopped with exit code %d", o.ExitCode)
 	case o.State == api.StateExited:
 		text = fmt.Sprintf("exited by itself with code %d", o.ExitCode)
+	case o.NodeFault:
+		text = "ended because of a fault of its node"
 	case o.State == api.StateFailed:
 		text = "failed"
 	}

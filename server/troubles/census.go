@@ -80,6 +80,7 @@ func count(v *state.View, k api.ServiceKey) (c census) {
 			served = append(served, p)
 		}
 		switch {
+		case p.Live() && p.Stranded(): // see noteStranded
 		case p.Kind == api.KindService && p.Live():
 			c.addLive(p)
 		case p.Kind == api.KindService:
@@ -89,7 +90,7 @@ func count(v *state.View, k api.ServiceKey) (c census) {
 			if hasCrashed(p) && !isDone(v, p) {
 				crashed = append(crashed, p)
 			}
-		case p.Run == nil:
+		case p.Run == nil, v.LastAttempt(p) != p:
 		case p.Kind == api.KindTimer:
 			c.addRun(p)
 		case p.Run.Hook == api.HookAfter && (c.hook == nil || p.Created.After(c.hook.Created)):

@@ -7,17 +7,11 @@ import (
 	"slipway/api"
 )
 
-// disks finds the nodes whose disks fill or stall. Of a node that is away, the figures are old.
+// disks finds the nodes whose disks fill, stall or fail. Of a node that is away, the figures are old.
 func (s *search) disks() {
 	for n := range s.v.Nodes() {
-		if !isAway(n) && n.Disk != nil && !n.Disk.Stalled.IsZero() {
-			s.add(api.Trouble{
-				Kind: api.TroubleDisk, Object: string(n.ID), State: "stalled", Since: n.Disk.Stalled, Urgent: true,
-				Summary:  fmt.Sprintf("the disk of node %s is stalled", nodeName(n)),
-				Evidence: []string{"a small write among its volumes does not end"},
-				Next:     []string{command("", "nodes", "info", string(n.ID))},
-				Advice:   "On its machine, dmesg shows errors of the disk. A snapshot may have left the file system frozen.",
-			})
+		if c := diskFault(n); c != nil && !isAway(n) {
+			s.add(conditionTrouble(n, c))
 			continue
 		}
 		if isAway(n) || !n.DiskAtLeast(api.DiskFilling) {

@@ -7,6 +7,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/server/steps/autoscale"
 )
 
 // Input is what Find cannot read from the state.
@@ -23,6 +24,8 @@ type Input struct {
 	Drains []Drain
 	// Login is what the login provider has answered last.
 	Login LoginOutage
+	// Capped has the services that autoscaling cannot give the copies that they need.
+	Capped map[api.ServiceKey]autoscale.Capped
 	// Memo saves work, and never changes the result. It may be nil.
 	Memo *Memo
 }
@@ -80,7 +83,8 @@ type search struct {
 	cloud *cloudIndex       // nil until it is needed
 	turn  *state.SharedTurn // nil until it is needed
 
-	oversized map[api.AppName][]oversized // nil until it is needed
+	oversized map[api.AppName][]oversized       // nil until it is needed
+	exposed   map[api.ServiceKey][]*api.Process // see onFaultyNodes
 }
 
 // Find returns what is wrong now: the urgent troubles first, and of those first the ones of the rack.

@@ -7,7 +7,7 @@ import (
 	"slipway/api"
 	"slipway/api/managed"
 	"slipway/api/pools"
-	"slipway/internal/nodefault"
+	"slipway/internal/condition"
 	"slipway/raftstore/state"
 	"slipway/server/troubles"
 )
@@ -57,12 +57,12 @@ func TestAFirewallBlocksDNS(t *testing.T) {
 
 func TestADeadRouterAndABlockingFirewall(t *testing.T) {
 	r := running(t)
-	report := func(attributes map[string]string) {
-		r.apply(state.RegisterNode{Node: api.Node{ID: "n2", Name: "two", Capacity: api.Amount{CPU: 1000, Memory: api.GiB}, Attributes: attributes}})
-	}
-	report(map[string]string{nodefault.RouterDown: "port 8080 is in use", nodefault.ForwardingBlocked: "true"})
+	r.apply(state.RegisterNode{Node: api.Node{ID: "n2", Name: "two", Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}})
+	report := func(all api.NodeConditions) { r.apply(state.SetConditions{Node: "n2", Conditions: all}) }
+	blocked := api.NodeCondition{Part: api.NodeNetwork, Reason: condition.Blocked, Message: "packets are dropped"}
+	report(api.NodeConditions{{Part: api.NodeRouter, Reason: condition.Down, Message: "port 8080 is in use"}, blocked})
 	r.says(r.want("node/n2 unrouted")[0], "router of node two", "port 8080 is in use")
-	report(map[string]string{nodefault.ForwardingBlocked: "true"})
+	report(api.NodeConditions{blocked})
 	r.says(r.want("node/n2 blocked")[0], "firewall on node two", "slipwayd check")
 	report(nil)
 	r.want()

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/nodefault"
 )
 
 // silenceMax is how long a new leader waits for the other servers, of which it has not heard yet.
@@ -49,7 +48,7 @@ func (s *search) lostMachine(name string) string {
 	return ""
 }
 
-// nodes finds the nodes that do not answer, or whose agent cannot start.
+// nodes finds the nodes that do not answer, whose agent cannot start, or that have a condition.
 func (s *search) nodes() {
 	for n := range s.v.Nodes() {
 		if !isAway(n) && n.Problem == "" {
@@ -65,6 +64,11 @@ func (s *search) nodes() {
 			Advice: "Start its machine, or slipway-agent on it. If it is gone for good: " +
 				command("", "nodes", "remove", string(n.ID)),
 		}
+		if n.Status == api.NodeUnreachable {
+			t.Summary = "node " + nodeName(n) + " is unreachable"
+			t.Evidence = append(t.Evidence, "its processes may still be serving")
+			t.Advice = "Check the network between this node and the servers. " + t.Advice
+		}
 		if n.Problem != "" {
 			t.State, t.Summary, t.Evidence = "failed", "the agent of node "+nodeName(n)+" has failed", []string{n.Problem}
 			t.Advice = "On its machine, journalctl -u slipway-agent has the details."
@@ -73,38 +77,7 @@ func (s *search) nodes() {
 	}
 }
 
-// nodeFault returns the trouble for the worst fault that a running agent reports.
-func nodeFault(n *api.Node) (t api.Trouble, ok bool) {
-	switch {
-	case n.Attributes[nodefault.RouterDown] != "":
-		t = api.Trouble{
-			State: "unrouted", Summary: "the router of node " + nodeName(n) + " is down",
-			Evidence: []string{n.Attributes[nodefault.RouterDown]},
-			Advice: "Requests to this node fail. If another program has taken the router's port, stop that program. " +
-				"The agent restarts the router whenever it exits.",
-		}
-	case n.Attributes[api.AttributeDNSBlocked] != "":
-		t = api.Trouble{
-			State: "blocked", Summary: "the processes of node " + nodeName(n) + " resolve no names",
-			Evidence: []string{"its DNS server answers the node, but not its processes"},
-			Advice:   "A firewall on its machine drops the queries. There, slipwayd check --role agent prints the rule to add.",
-		}
-	case n.Attributes[nodefault.ForwardingBlocked] != "":
-		t = api.Trouble{
-			State: "blocked", Summary: "a firewall on node " + nodeName(n) + " drops the traffic between processes",
-			Evidence: []string{"test packets are not forwarded, so apps cannot reach their databases"},
-			Advice: "On that machine, slipwayd check --role agent prints the rule to add. " +
-				"If it finds nothing, look at the forward chains in: nft list ruleset",
-		}
-	default:
-		return t, false
-	}
-	t.Kind, t.Object = api.TroubleNode, string(n.ID)
-	t.Urgent = true
-	t.Next = []string{command("", "nodes", "info", string(n.ID))}
-	return t, true
-}
-
-func isAway(n *api.Node) bool { return n.Status == api.NodeDown }
+// isAway reports whether a node is unreachable or down, so that its reports are out of date.
+func isAway(n *api.Node) bool { return n.Status != api.NodeReady }
 
 func nodeName(n *api.Node) string { return cmp.Or(n.Name, string(n.ID)) }

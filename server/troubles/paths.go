@@ -13,6 +13,17 @@ const pairsShown = 6
 // paths finds nodes whose processes do not reach each other. One fault breaks many pairs, so they are one trouble, of
 // the node that is in most of them.
 func (s *search) paths() {
+	t, worst := s.brokenPaths()
+	if worst == nil {
+		return
+	}
+	if _, faulty := nodeFault(worst); !faulty { // or it has a trouble already
+		s.add(t)
+	}
+}
+
+// brokenPaths returns the trouble of the network, and its node; nil if no path is broken.
+func (s *search) brokenPaths() (api.Trouble, *api.Node) {
 	t := api.Trouble{Kind: api.TroubleNode, State: "unreachable", Urgent: true}
 	var worst *api.Node
 	advice := ""
@@ -37,10 +48,7 @@ func (s *search) paths() {
 		}
 	}
 	if worst == nil {
-		return
-	}
-	if _, faulty := nodeFault(worst); faulty || worst.Problem != "" { // it has a trouble
-		return
+		return t, nil
 	}
 	if more := len(t.Evidence) - pairsShown; more > 0 {
 		t.Evidence = append(t.Evidence[:pairsShown], fmt.Sprintf("and %d more", more))
@@ -48,5 +56,5 @@ func (s *search) paths() {
 	t.Object, t.Summary = string(worst.ID), "processes on node "+nodeName(worst)+" and on others do not reach each other"
 	t.Advice = "Requests and connections between these nodes fail. To repair that, " + advice + "."
 	t.Next = []string{command("", "nodes", "info", string(worst.ID))}
-	s.add(t)
+	return t, worst
 }

@@ -30,6 +30,8 @@ type service struct {
 	spec   *api.ServiceSpec
 	record *api.Service
 	want   int
+	// exposed has its live copies on nodes that are silent or sick.
+	exposed []*api.Process
 	// tried is the release of the newest deployment, if that has not succeeded. Its crashes belong to the deployment.
 	tried     api.ReleaseID
 	deploying bool
@@ -68,6 +70,8 @@ func (s *search) service(a *api.App, spec *api.ServiceSpec) (*service, bool) {
 		}
 	}
 	x.census = s.census(key)
+	x.exposed = s.onFaultyNodes(key)
+	s.noteStranded(x)
 	return x, x.want > 0
 }
 
@@ -79,16 +83,18 @@ func (s *search) serviceTrouble(a *api.App, spec *api.ServiceSpec) (t api.Troubl
 	}
 	l := x.loop(s.Now)
 	since, evidence, missing := s.missing(x)
-	if l == nil && !missing {
-		return t, false
-	}
 	t = api.Trouble{Kind: api.TroubleService, App: a.Name, Object: string(spec.Name), Since: since,
 		Next: []string{command(a.Name, "why", string(spec.Name))}}
 	if spec.Resource != "" {
 		t.Kind, t.Object = api.TroubleDatabase, string(spec.Name.Resource())
 	}
+	if l == nil && !missing {
+		found = s.outOfReach(&t, x) || s.capped(&t, x)
+		return t, found
+	}
+	late := s.awaitedRouter(x)
 	switch {
-	case x.ready == 0:
+	case x.ready == 0 && late == nil:
 		t.State, t.Summary, t.Urgent = api.TroubleDown, t.Object+" is down", true
 	case l != nil:
 		t.State, t.Summary, t.Urgent = api.TroubleCrashing, t.Object+" keeps crashing", true
@@ -102,10 +108,11 @@ func (s *search) serviceTrouble(a *api.App, spec *api.ServiceSpec) (t api.Troubl
 		t.Evidence = append(t.Evidence, l.String())
 	}
 	t.Reason = reasonOf(s.v, api.ServiceKey{App: a.Name, Service: spec.Name}, culprit)
-	if culprit != nil && !culprit.Live() {
+	if culprit != nil && !culprit.Live() && !culprit.Stranded() {
 		t.Evidence = append(t.Evidence, ending(culprit)...)
 	}
 	t.Evidence = append(t.Evidence, evidence...)
+	s.blameNodes(&t, x, culprit, late)
 	if culprit != nil {
 		s.blameDisk(&t, culprit.Node)
 	}

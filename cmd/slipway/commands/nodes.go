@@ -13,6 +13,7 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
+	"slipway/internal/condition"
 )
 
 func (s CLI) nodesCommand() *cobra.Command {
@@ -130,10 +131,25 @@ func nodeStatus(n api.Node) string {
 	case n.Cordoned:
 		status += ", cordoned"
 	}
-	if n.DiskAtLeast(api.DiskNearlyFull) {
-		status += ", disk " + string(n.Disk.Level)
+	for _, c := range otherConditions(n) {
+		status += ", " + condition.Label(&c)
 	}
 	return status
+}
+
+// otherConditions returns the conditions of a node besides its Problem, which is shown by itself.
+func otherConditions(n api.Node) api.NodeConditions {
+	n.Problem = ""
+	return condition.Of(&n)
+}
+
+// conditionLines describes each condition of a node on one line.
+func conditionLines(n api.Node) string {
+	var lines []string
+	for _, c := range otherConditions(n) {
+		lines = append(lines, shell.OneLine(condition.Label(&c)+": "+c.Message))
+	}
+	return strings.Join(lines, "\n")
 }
 
 // diskPercent returns how much of the disk of a node is used; "" if that is not known.
@@ -177,7 +193,7 @@ func (s CLI) nodeInfo(ctx context.Context, node string) error {
 	return s.Print(info, func() error {
 		n, total := info.Node, info.Node.Available()
 		err := s.PrintFields("ID", string(n.ID), "Name", n.Name, "Status", nodeStatus(n), "Since", s.Ago(n.Since), "Problem",
-			n.Problem, "Ending", n.Ending, "Pool", string(n.Pool),
+			n.Problem, "Conditions", conditionLines(n), "Ending", n.Ending, "Pool", string(n.Pool),
 			"Labels", strings.Join(pairs(n.Labels), " "), "Address", n.Addr, "Version", n.Version,
 			"CPU", fmt.Sprintf("%s of %s reserved", info.Used.CPU, total.CPU),
 			"Memory", fmt.Sprintf("%s of %s reserved", info.Used.Memory, total.Memory),

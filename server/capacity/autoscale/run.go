@@ -24,6 +24,8 @@ type Config struct {
 	Traffic func() map[api.ServiceKey]api.ServiceRequests
 	// Held receives a value when requests wait for a copy.
 	Held <-chan struct{}
+	// Capped is told after each round which services need more copies than they may have.
+	Capped func(map[api.ServiceKey]step.Capped)
 	// Value answers a query about the metrics of an app.
 	Value func(ctx context.Context, app api.AppName, query string) (float64, error)
 	Now   func() time.Time
@@ -51,6 +53,7 @@ func Run(ctx context.Context, cfg Config) error {
 			for _, c := range known.Step(cfg.Store.View(), measure) {
 				cfg.set(ctx, c)
 			}
+			cfg.Capped(known.Capped(cfg.Now()))
 		}
 	}
 }

@@ -66,6 +66,7 @@ type History struct {
 	requests uint64
 	pace     pace
 	relief   relief
+	capped   Capped // zero unless the load needs more than the maximum
 	// Cooldown is that of the service, or nil. grown is when copies were last added.
 	Cooldown *api.Cooldown
 	grown    time.Time
@@ -88,6 +89,7 @@ func (h *History) Next(now time.Time, copies, low, high int, figures []Metric) (
 		pause, window = c.Up, c.Down
 	}
 	need, why, known := h.need(now, copies, figures)
+	h.noteNeed(now, need > high && copies >= high, Capped{Need: need, Max: high, Reason: why})
 	h.recommendations = slices.DeleteFunc(h.recommendations, func(w recommendation) bool { return now.Sub(w.at) > window })
 	if need > 0 {
 		h.recommendations = append(h.recommendations, recommendation{now, need})
