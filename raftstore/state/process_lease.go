@@ -1,6 +1,10 @@
 package state
 
-import "slipway/api"
+import (
+	"time"
+
+	"slipway/api"
+)
 
 // Exclusive reports whether a process must have ended before its successor starts on another node: it is a singleton,
 // or belongs to a timer with concurrency "forbid". Processes with volumes are not, because their successors start on
@@ -34,22 +38,35 @@ func (v *View) forbidsOverlap(release api.ReleaseID, name api.TimerName) bool {
 
 // NeedsLease reports whether a process is exclusive, and another node could take it over.
 func (v *View) NeedsLease(p *api.Process) bool {
+	return v.hasRival(p, func(*api.Node) bool { return true })
+}
+
+// hasRival reports whether a process is exclusive, and one of the nodes that count could take it over.
+func (v *View) hasRival(p *api.Process, counts func(*api.Node) bool) bool {
 	spec := v.exclusiveSpec(p)
 	if spec == nil || v.Format() < FormatV05 {
 		return false
 	}
 	for n := range v.Nodes() {
-		if n.ID != p.Node && spec.Suits(n) && n.Runs(spec.Platforms) {
+		if n.ID != p.Node && spec.Suits(n) && n.Runs(spec.Platforms) && counts(n) {
 			return true
 		}
 	}
 	return false
 }
 
-// unleasedOn returns the exclusive processes of a node that run without a lease.
-func (v *View) unleasedOn(node api.NodeID) (ids []api.ProcessID) {
-	for p := range v.ProcessesOn(node) {
-		if v.Exclusive(p) && !v.NeedsLease(p) {
+// unheardMax is how long before it becomes unreachable a node may have asked for its leases for the last time.
+const unheardMax = 40 * time.Second
+
+// unleasedOn returns the exclusive processes that may run without a lease on a node that has fallen silent. It may not
+// have heard of a node that has just joined.
+func (c *change) unleasedOn(node api.NodeID) (ids []api.ProcessID) {
+	for p := range c.ProcessesOn(node) {
+		known := func(n *api.Node) bool {
+			return n.Status != api.NodeReady || len(n.Outages) > 0 || !n.Since.After(p.Created) ||
+				c.at.Sub(n.Since) > unheardMax
+		}
+		if c.Exclusive(p) && !c.hasRival(p, known) {
 			ids = append(ids, p.ID)
 		}
 	}

@@ -78,7 +78,7 @@ func (cmd ForceFailover) change(c *change, r *api.VolumeRecord) *api.Error {
 		c.beginSwitch(r, api.Switch{Reason: "asked for by " + c.actor})
 		return nil
 	}
-	if _, serves := c.Serving(r); serves && !sick {
+	if primary, serves := c.Serving(r); serves && !sick && !c.Silent(primary) {
 		return api.Errorf(api.CodeConflict,
 			"the primary of %s serves, so nothing was forced; to let a standby take over without a loss: slipway restart %s -a %s",
 			r.Name(), r.Service, r.App)
