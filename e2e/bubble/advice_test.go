@@ -95,7 +95,7 @@ func TestAdviceAboutANodeThatIsAway(t *testing.T) {
 		succeeded(r, r.deploy("shop", bare(2, "")))
 		m := r.machines["n1"]
 		m.powerOff()
-		r.types(r.trouble("node/n1", "away").Next[0], "down")
+		r.types(r.trouble("node/n1", "away").Next[0], "unreachable")
 		m.powerOn()
 		r.fine()
 		m.powerOff()

@@ -119,7 +119,7 @@ func TestAlertsOutliveTheLeaderAndTheReceiver(t *testing.T) {
 		sick.answer(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 		r.machines["n1"].powerOff()
 		wait(2 * time.Minute)
-		lost := sound.got("trouble node n1 is away")[0]
+		lost := sound.got("trouble node n1 is unreachable")[0]
 		if lost.Rack != "test" || !slices.Contains(lost.Evidence, "also: shop: web is down") || len(lost.Next) == 0 ||
 			lost.Link != "https://"+httpAddr+"/console/" {
 			t.Errorf("%+v", lost)
@@ -150,7 +150,7 @@ func TestAlertsOutliveTheLeaderAndTheReceiver(t *testing.T) {
 		sick.answer(nil)
 		r.must(nil, r.TestChannel(r.ctx, sick.key)) // as the trouble advises
 		wait(2 * time.Minute)
-		sick.got("test a test of channel sick", "trouble node n1 is away", "over node n1 is away")
+		sick.got("test a test of channel sick", "trouble node n1 is unreachable", "over node n1 is unreachable")
 		sound.got("over channel sick takes no alerts")
 	})
 }

@@ -66,7 +66,7 @@ func TestARemovedNodeEndsWhatItRuns(t *testing.T) {
 			}
 			return nil
 		})
-		if want := []string{"node.joined by node/n1: ", "node.down by rack: ", "node.removed by admin: it burned"}; err != nil || !slices.Equal(told, want) {
+		if want := []string{"node.joined by node/n1: ", "node.unreachable by rack: ", "node.down by rack: ", "node.removed by admin: it burned"}; err != nil || !slices.Equal(told, want) {
 			t.Errorf("the record of n1: %q, want %q: %v", told, want, err)
 		}
 	})

@@ -328,6 +328,7 @@ func (n *node) ack() {
 
 // step calls the real agent.Next for one process and begins the action that it returns.
 func (n *node) step(p *proc) {
+	n.noteAlone(p)
 	act, next, wake := agent.Next(&p.a, p.l, n.now())
 	p.l = next
 	n.report(p)
@@ -341,6 +342,17 @@ func (n *node) step(p *proc) {
 	if !wake.IsZero() {
 		id := p.a.Process
 		n.later(max(time.Millisecond, wake.Sub(n.now())), func() { n.stepAgain(id) })
+	}
+}
+
+// noteAlone records for a process that has ended whether the node can tell a leader.
+func (n *node) noteAlone(p *proc) {
+	s := n.server
+	switch {
+	case p.l.Exit == nil, n.w.passive, s != nil && s.up && s.role == leader && n.w.linked(string(n.id), s.name):
+		p.l.Unanswered = time.Time{}
+	case p.l.Unanswered.IsZero():
+		p.l.Unanswered = n.now()
 	}
 }
 
@@ -436,6 +448,8 @@ func (n *node) done(p *proc, act agent.Action, b Behaviour) {
 	case agent.ActKill:
 		p.l.KillAt = n.now()
 		n.exit(p, time.Millisecond, 137)
+	case agent.ActRestart:
+		p.l = agent.Restarted(p.l, n.now())
 	case agent.ActClean:
 		p.l.Clean = true
 	}
@@ -462,13 +476,13 @@ func (n *node) scheduleBehaviour(p *proc) {
 	id := p.a.Process
 	set := func(after time.Duration, f func(*proc)) {
 		n.later(after, func() {
-			if p := n.procs[id]; p != nil && p.l.Exit == nil {
+			if p := n.procs[id]; p != nil && p.runs() {
 				f(p)
 				n.step(p)
 			}
 		})
 	}
-	if !b.NeverHealthy && p.l.Status.Healthy.IsZero() {
+	if !b.NeverHealthy && (p.l.Status.Healthy.IsZero() || p.l.Restarting) {
 		set(b.Boot, func(p *proc) { p.l.Status.Health, p.l.Status.Healthy = api.HealthHealthy, n.now() })
 	}
 	if b.NeverHealthy {

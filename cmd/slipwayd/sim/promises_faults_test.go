@@ -157,6 +157,7 @@ func (f *fault) hasCapacity() bool {
 func (f *fault) end() {
 	f.w.note("FAULT ends")
 	f.over = true
+	f.v.culprits = append(f.v.culprits, "web", "uploads", "db") // the node is fine, and they are still starting
 	f.reconnect()
 	for _, s := range f.w.servers {
 		s.restart()

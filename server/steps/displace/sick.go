@@ -20,7 +20,6 @@ func (p *pass) sick(n *api.Node, c *api.NodeCondition) {
 		switch {
 		case q.HoldsSlot() && p.v.Movable(q):
 			movable = append(movable, q)
-		case q.HoldsSlot() && unusable && q.Ready: // it still works, and its node might fail to stop it
 		case q.HoldsSlot() && p.mayFailOver(q):
 			p.cmds = append(p.cmds, state.StopProcess{Process: q.ID, Reason: reason})
 		case unusable && p.isStuck(q):

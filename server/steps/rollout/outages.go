@@ -9,12 +9,14 @@ import (
 	"slipway/server/steps/liveness"
 )
 
-// unreachable returns the nodes that are unreachable.
-func unreachable(v *state.View) map[api.NodeID]bool {
-	nodes := map[api.NodeID]bool{}
+// impaired returns the nodes whose copies may be serving but could not be replaced there now, each with the reason.
+func impaired(v *state.View) map[api.NodeID]string {
+	nodes := map[api.NodeID]string{}
 	for n := range v.Nodes() {
-		if n.Status == api.NodeUnreachable {
-			nodes[n.ID] = true
+		if c := n.Conditions.With(api.NodeEffectUnusable); c != nil && n.Status == api.NodeReady {
+			nodes[n.ID] = "can start nothing: " + c.Message
+		} else if n.Status == api.NodeUnreachable {
+			nodes[n.ID] = "is unreachable"
 		}
 	}
 	return nodes
@@ -45,10 +47,10 @@ func (p *pass) judged(q *api.Process) (since time.Time, ok bool) {
 	return p.in.Past(n.Since), true
 }
 
-// awaitedNode returns a copy whose unreachable node holds up the deployment of a release, or nil.
+// awaitedNode returns a copy whose impaired node holds up the deployment of a release, or nil.
 func (p *pass) awaitedNode(release api.ReleaseID) *api.Process {
 	for q := range p.v.ProcessesOfApp(p.app.Name) {
-		if q.HoldsSlot() && p.unreachable[q.Node] && !(q.Ready && p.uses(release, q)) {
+		if q.HoldsSlot() && p.impaired[q.Node] != "" && (!q.Ready || !p.uses(release, q)) {
 			return q
 		}
 	}

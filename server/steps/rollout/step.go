@@ -20,13 +20,13 @@ const causeCancelled = "cancelled by a user"
 
 // Step moves all open deployments at their pace, and keeps all other services at their scale.
 func Step(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command, wake time.Time) {
-	leaving, silent := draining(v), unreachable(v)
+	leaving, faulty := draining(v), impaired(v)
 	for _, a := range apps(v, ch) {
 		if a.Deleting {
 			cmds = append(cmds, wantNothing(v, a.Name)...)
 			continue
 		}
-		p := &pass{v: v, app: a, in: in, draining: leaving, unreachable: silent}
+		p := &pass{v: v, app: a, in: in, draining: leaving, impaired: faulty}
 		p.step()
 		cmds = append(cmds, p.cmds...)
 		wake = steps.Sooner(wake, p.wake)
@@ -56,14 +56,15 @@ func draining(v *state.View) map[api.NodeID]string {
 	return names
 }
 
-// apps returns the apps that changed, and those whose scale depends on nodes that changed.
+// apps returns the apps that changed, and those whose scale or deployment depends on nodes that changed.
 func apps(v *state.View, ch state.Changes) []*api.App {
 	out := steps.Apps(v, ch)
 	if ch.All || len(ch.Nodes) == 0 {
 		return out
 	}
 	for a := range v.Apps() {
-		if followsNodes(v, a) && !slices.Contains(out, a) {
+		d, ok := v.Deployment(a.Deployment)
+		if (ok && !d.Status.Ended() || followsNodes(v, a)) && !slices.Contains(out, a) {
 			out = append(out, a)
 		}
 	}
@@ -91,7 +92,7 @@ type pass struct {
 	wake time.Time
 	// draining has the names of the nodes that drain.
 	draining       map[api.NodeID]string
-	unreachable    map[api.NodeID]bool
+	impaired       map[api.NodeID]string
 	sourceReleases map[serviceRelease]api.ReleaseID // see sourceRelease
 	// began is when the deployment that is rolled back began; zero if there is none.
 	began time.Time
@@ -299,7 +300,7 @@ func (p *pass) unready(release api.ReleaseID) []*api.Process {
 func (p *pass) stalled(d *api.Deployment, limit time.Duration) *api.Failure {
 	f := &api.Failure{Reason: fmt.Sprintf("no copy became ready within %s", limit)}
 	if q := p.awaitedNode(d.Release); q != nil {
-		f.Reason += fmt.Sprintf(": %s runs on node %s, which is unreachable", q.Service, p.v.NodeName(q.Node))
+		f.Reason += fmt.Sprintf(": %s runs on node %s, which %s", q.Service, p.v.NodeName(q.Node), p.impaired[q.Node])
 		return f
 	}
 	if service, why := p.awaited(d.Release); why != "" {

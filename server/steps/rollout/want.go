@@ -23,7 +23,7 @@ type tally struct {
 	readyOf      map[api.ReleaseID]int
 	staleReady   int
 	singleton    bool // one of the old copies is a singleton
-	unsure       bool // a copy is on an unreachable node, so nobody knows whether it serves
+	unsure       bool // a copy is on an impaired node
 }
 
 // proved reports whether the release has copies, and all of them are ready.
@@ -65,7 +65,7 @@ func (p *pass) tally(svc *api.Service, release api.ReleaseID) (t tally) {
 			t.singleton = t.singleton || q.Release != release && p.isSingleton(q.Release, q.Service)
 			continue // it has no slot, see package displace
 		}
-		t.unsure = t.unsure || q.HoldsSlot() && p.unreachable[q.Node]
+		t.unsure = t.unsure || q.HoldsSlot() && p.impaired[q.Node] != ""
 		if q.Ready {
 			t.readyOf[q.Release]++
 		}
@@ -149,7 +149,7 @@ func (p *pass) want(svc *api.Service, release api.ReleaseID) ([]api.Want, bool) 
 		return svc.Want, false
 	}
 	if t.old > t.leaving && t.unsure && !spec.Agent {
-		return p.rescaled(svc, spec), false // until the node returns, or its copies are displaced
+		return p.rescaled(svc, spec), false // until the node recovers, or its copies are displaced
 	}
 	b := boundsOf(spec, n)
 	if t.singleton {
@@ -201,7 +201,7 @@ func (p *pass) claimsRoom(svc *api.Service, release api.ReleaseID, t tally) bool
 	switch {
 	case svc.Waiting == "", api.ReasonTasksGiveWay.Explains(svc.Reason, svc.Waiting):
 		return false
-	case len(p.unreachable) > 0 && !p.outagesLast():
+	case len(p.impaired) > 0 && !p.outagesLast():
 		return false // there may be room again in a moment
 	case len(t.others) == 0:
 		return true

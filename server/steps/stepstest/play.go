@@ -40,7 +40,7 @@ const app api.AppName = "shop"
 //	promote <name> · cancel · scale <service>=<n> · restart <service> · stop <service> <slot>
 //	down <node> · up <node> · reboot <node> · drain <node> · undrain <node> · elect · delete
 //	unheard <node>                  the leader does not hear it, but other nodes reach it
-//	sick <node>                     its engine hangs
+//	sick <node> · well <node>       its engine hangs, or works again
 //	cordon <node> · uncordon <node>
 //	build                           a build is asked for
 //	run <duration>                  time passes
@@ -131,6 +131,8 @@ func (r *Rack) playNode(t *testing.T, cmd string, id api.NodeID) {
 	case "sick":
 		hung := api.NodeCondition{Part: api.NodeEngine, Reason: "hung", Message: "it hangs", Effect: api.NodeEffectUnusable}
 		r.apply("node/"+string(id), state.SetConditions{Node: id, Conditions: api.NodeConditions{hung}})
+	case "well":
+		r.apply("node/"+string(id), state.SetConditions{Node: id})
 	case "up":
 		delete(r.reached, id)
 		r.up[id] = true
