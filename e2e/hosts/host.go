@@ -126,6 +126,17 @@ func (h *Host) Processes() ([]Process, error) {
 	return out, err
 }
 
+// Proc returns the path of the host's own /proc, which changes with each power-on. It is much cheaper to read than
+// Processes, but its pids are valid only inside the host. While the host is off or frozen, running is false.
+func (h *Host) Proc() (dir string, running bool) {
+	s, err := load(h.rig.dir)
+	if err != nil {
+		return "", false
+	}
+	host := s.Hosts[h.index]
+	return fmt.Sprintf("/proc/%d/root/proc", host.Pause.PID), host.Pause.alive() && !host.Frozen
+}
+
 // Cmd is an exec.Cmd that starts in a host. Its process is the program itself, not a helper. If Dir is empty, it
 // starts in the working directory of the caller.
 type Cmd struct {

@@ -31,6 +31,7 @@ type Part struct {
 	replaced bool     // it has joined a rack that others had created
 	token    string   // the file with its own join token; "" for that of its role
 	more     []string // flags of this program only
+	env      []string // variables of this program only
 
 	mu    sync.Mutex
 	cmd   *exec.Cmd     // nil if it does not run
@@ -51,6 +52,9 @@ func (p *Part) Use(bin string) { p.bin = bin }
 
 // AddFlags adds flags for the next Start.
 func (p *Part) AddFlags(flags ...string) { p.more = append(p.more, flags...) }
+
+// Setenv sets an environment variable for the next Start.
+func (p *Part) Setenv(name, value string) { p.env = append(p.env, name+"="+value) }
 
 // args returns the command line of the program.
 func (p *Part) args() []string {
@@ -91,6 +95,7 @@ func (p *Part) Start() error {
 		in := p.Command(context.Background(), cmd.Path, cmd.Args[1:]...)
 		cmd, start = in.Cmd, in.Start
 	}
+	cmd.Env = append(os.Environ(), p.env...)
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // it may outlive this program
 	if p.Host == nil && p.rack.cfg.Bound {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -42,6 +43,9 @@ type Config struct {
 	Place Place
 	// Servers and Nodes are the numbers of programs. InOneProcess, there is one for both.
 	Servers, Nodes int
+	// Together runs each node on the host of the server with the same number, whose name it then has in the rack. It is
+	// for racks OnHosts with as many servers as nodes.
+	Together bool
 	// Spares is the number of hosts on which nothing runs until a test lets them join.
 	Spares int
 	// Data are directories for the data of the programs, servers first. By default, they are below Dir.
@@ -107,7 +111,13 @@ func New(cfg Config) (*Rack, error) {
 // onHosts creates a host for each program. If it fails, it leaves none.
 func (r *Rack) onHosts() error {
 	var names []string
+	hostOf := map[*Part]int{}
 	for _, p := range r.machines() {
+		if i := slices.Index(r.nodes, p); r.cfg.Together && i >= 0 && i < len(r.servers) {
+			hostOf[p] = i
+			continue
+		}
+		hostOf[p] = len(names)
 		names = append(names, p.name)
 	}
 	var err error
@@ -117,8 +127,8 @@ func (r *Rack) onHosts() error {
 	if _, err := r.Uplink(); err != nil {
 		return errors.Join(err, r.Rig.Close())
 	}
-	for i, p := range r.machines() {
-		p.Host = r.Host(i)
+	for _, p := range r.machines() {
+		p.Host = r.Host(hostOf[p])
 		addr := p.Host.Addr().String()
 		p.api, p.registry = net.JoinHostPort(addr, "7420"), net.JoinHostPort(addr, "7421")
 		p.flags = []string{"--advertise", addr, "--rack", "cluster", "--domain", Domain}

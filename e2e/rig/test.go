@@ -212,6 +212,12 @@ func (r *Test) Must(args ...string) string {
 // BaseImages makes images, such as busybox and postgres, and puts them into the registry of the rack.
 func (r *Test) BaseImages(names ...string) {
 	r.T.Helper()
+	r.BaseImagesWith(programs.Need(r.T), names...)
+}
+
+// BaseImagesWith is like BaseImages, but uses the slipwayd in the given directory.
+func (r *Test) BaseImagesWith(bin string, names ...string) {
+	r.T.Helper()
 	unlock, err := programs.Images(filepath.Join(r.Dir, "cache")) // where slipwayd looks for them
 	if err != nil {
 		r.T.Fatal(err)
@@ -221,7 +227,7 @@ func (r *Test) BaseImages(names ...string) {
 		r.T.Fatal(err)
 	}
 	args := append([]string{"image", "push", "--dir", r.Dir}, names...)
-	if out, err := exec.Command(filepath.Join(programs.Need(r.T), "slipwayd"), args...).CombinedOutput(); err != nil {
+	if out, err := exec.Command(filepath.Join(bin, "slipwayd"), args...).CombinedOutput(); err != nil {
 		r.T.Fatalf("image push: %v\n%s", err, out)
 	}
 }
