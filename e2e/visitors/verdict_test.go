@@ -1,0 +1,179 @@
+package visitors
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+const (
+	pace     = 500 * time.Millisecond // between two requests of a stream
+	patience = 5 * time.Second        // of a visitor
+	boot     = 8 * time.Second        // of the app
+	calm     = 10 * time.Second       // without a failure, after which service counts as restored
+
+	// slack is how much longer than the control the rack may fail when a fault strikes. The two are not in
+	// step: health checks, ARP and TCP retransmissions each have a phase of up to a second. It is far less than boot, so
+	// one needless restart exceeds it.
+	slack = 3 * time.Second
+	// slackPerRepeat is added each time that the fault comes back. It is smaller, because the phases average out.
+	slackPerRepeat = time.Second
+	// healMax is the longest outage while there is healthy capacity.
+	healMax = 2 * time.Minute
+	// tellMax is how long visitors may fail before the status names the cause.
+	tellMax = time.Minute
+	// thawMax is how long a machine may take after a pause to end a process whose lease has expired meanwhile.
+	thawMax = 3 * time.Second
+)
+
+// promise is a rule that every record must satisfy. Its check returns the violations.
+type promise struct {
+	name  string
+	check func(record) []string
+}
+
+const neverWorseName = "never worse"
+
+var promises = []promise{
+	{neverWorseName, neverWorse},
+	{"it heals", heals},
+	{"it tells", tells},
+	{"the right app", rightApp},
+	{"at most one", atMostOne},
+	{"no write lost", noWriteLost},
+	{"copies are kept", copiesKept},
+}
+
+// broken returns the names of the promises that a record breaks.
+func broken(r record) (names []string) {
+	for _, p := range promises {
+		if len(p.check(r)) > 0 {
+			names = append(names, p.name)
+		}
+	}
+	return names
+}
+
+// neverWorse compares each stream as well as the total, so that a gain for one service hides no harm to another.
+func neverWorse(r record) (found []string) {
+	tolerance := int(slack/pace) + r.repeats*int(slackPerRepeat/pace)
+	for _, s := range streams {
+		if n := r.excess(s); n > tolerance {
+			found = append(found, fmt.Sprintf("%d more %s failed than in the control; %d are tolerated", n, s.name, tolerance))
+		}
+	}
+	failed := len(where(r.visits, visit.failed))
+	baseline := len(where(r.control, visit.failed))
+	if failed > baseline+tolerance*len(streams) || r.harmless && failed > 0 {
+		found = append(found, fmt.Sprintf("%d requests failed, and %d in the control", failed, baseline))
+	}
+	return found
+}
+
+func heals(r record) (found []string) {
+	if r.unhealed != "" {
+		found = append(found, "after the repair: "+r.unhealed)
+	}
+	for _, s := range streams {
+		for _, o := range r.outages(s) {
+			if (r.noSpare || r.pinned(s)) && o.from.Before(r.repaired) {
+				o.from = r.repaired
+			}
+			if took := o.to.Sub(o.from); took > healMax {
+				found = append(found, fmt.Sprintf("%s failed for %.0f s beside healthy capacity", s.name, took.Seconds()))
+			}
+		}
+	}
+	return found
+}
+
+// tells requires every status to name the cause, from the second minute of an outage until shortly before its end.
+func tells(r record) (found []string) {
+	for _, s := range streams {
+		for _, o := range r.outages(s) {
+			from := o.from.Add(tellMax)
+			to := o.to.Add(-patience)
+			answers := where(r.statuses, func(a status) bool { return a.at.After(from) && a.at.Before(to) })
+			silent := where(answers, func(a status) bool { return !a.namesMachine(r.culprits) && !a.namesService(s) })
+			switch {
+			case len(silent) > 0:
+				found = append(found, fmt.Sprintf("%s had failed for %.0f s, and %d of %d statuses named no cause",
+					s.name, silent[0].at.Sub(o.from).Seconds(), len(silent), len(answers)))
+			case len(answers) == 0 && to.Sub(from) > calm && !r.noLeader:
+				found = append(found, s.name+" failed for over a minute, and the status did not answer")
+			}
+		}
+	}
+	return found
+}
+
+func rightApp(r record) []string {
+	wrong := where(slices.Concat(r.visits, r.direct), func(v visit) bool { return v.by != "" && v.by != v.stream.to })
+	if len(wrong) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("%d wrong answers, such as from %s for %s", len(wrong), wrong[0].by, wrong[0].stream.to)}
+}
+
+func atMostOne(r record) (found []string) {
+	for _, exclusive := range []role{singleton, timer, files} {
+		twice := where(r.censuses, func(c census) bool {
+			waking := slices.ContainsFunc(r.thaws, func(at time.Time) bool { return !c.at.Before(at) && c.at.Sub(at) < thawMax })
+			return len(c.of(exclusive)) > 1 && !waking
+		})
+		if len(twice) > 0 {
+			found = append(found, fmt.Sprintf("%s ran twice from second %.0f to %.0f", exclusive,
+				twice[0].at.Sub(r.began).Seconds(), twice[len(twice)-1].at.Sub(r.began).Seconds()))
+		}
+	}
+	return found
+}
+
+func noWriteLost(r record) (found []string) {
+	for _, s := range []stream{orders, uploads} {
+		keys, read := r.stored[s]
+		lost := where(r.visits, func(v visit) bool { return v.stream == s && !v.failed() && !slices.Contains(keys, v.key) })
+		switch {
+		case !read:
+			found = append(found, "the "+s.name+" cannot be read back")
+		case len(lost) > 0:
+			found = append(found, fmt.Sprintf("%d acknowledged %s are lost, such as %s", len(lost), s.name, lost[0].key))
+		}
+	}
+	return found
+}
+
+// copiesKept lets the rack move a copy that shares its node with another one while a node has none: an earlier case may
+// have left them so, and spread heals at any time.
+func copiesKept(r record) (found []string) {
+	first := r.censuses[0]
+	several := slices.ContainsFunc(first.running, func(i instance) bool { return i.machine != first.running[0].machine })
+	for _, gone := range r.lost() {
+		crowded := len(where(first.of(gone.role), func(i instance) bool { return i.machine == gone.machine })) > 1
+		if r.keeps && !(crowded && several) {
+			found = append(found, fmt.Sprintf("%s on %s has ended", gone.role, gone.machine))
+		}
+	}
+	return found
+}
+
+// noWorseThan compares two racks under the same fault. They may place their copies differently, so it compares the
+// stream that each has harmed most. Both may restart the app, and the time for that varies by up to one health check.
+func noWorseThan(old, r record) (found []string) {
+	const tolerance = int((slack + 5*time.Second) / pace)
+	harm := func(r record) (most int) {
+		for _, s := range streams {
+			most = max(most, r.excess(s))
+		}
+		return most
+	}
+	if harm(r) > harm(old)+tolerance {
+		found = append(found, fmt.Sprintf("a stream lost %d requests more than the control, against %d", harm(r), harm(old)))
+	}
+	for _, p := range promises {
+		if p.name != neverWorseName && len(p.check(old)) == 0 {
+			found = append(found, p.check(r)...)
+		}
+	}
+	return found
+}
