@@ -187,7 +187,8 @@ func (s *scene) expect(limit time.Duration, condition func() error) {
 func (s *scene) expectService() {
 	s.T.Helper()
 	movable := where(streams, func(kind stream) bool { return !s.sofar().pinned(kind) })
-	s.expect(time.Until(s.seen.began.Add(healMax+patience+calm)), s.served(time.Now(), movable...))
+	left := max(0, time.Until(s.seen.began.Add(healMax)))
+	s.expect(left+patience+calm, s.served(time.Now(), movable...))
 }
 
 // expectNamed keeps the fault until the status names a machine at fault.
