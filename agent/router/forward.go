@@ -9,6 +9,7 @@ import (
 
 	"slipway/agent/router/clients"
 	"slipway/agent/router/http1"
+	"slipway/agent/router/peers"
 	"slipway/agent/router/routes"
 	"slipway/agent/router/targets"
 	"slipway/agent/router/web"
@@ -93,6 +94,24 @@ func (f *proxyRequest) reroute(host string) bool {
 func (f *proxyRequest) nextTarget(host string) bool {
 	f.target.SetSuspect()
 	f.tried = append(f.tried, f.target)
+	return f.betterTarget(host)
+}
+
+// A request whose last target has just stopped answering tries again every cutRetry, for up to cutMax.
+const cutRetry, cutMax = 200 * time.Millisecond, 6 * time.Second
+
+// outwait acquires a target again after all were tried, so that a short network cut delays a request and does not fail
+// it. It gives up on a node that has been away for longer.
+func (f *proxyRequest) outwait(host string, begun time.Time) bool {
+	if time.Since(begun) >= cutMax || f.tried[len(f.tried)-1].Standing() > peers.Unreached {
+		return false
+	}
+	select {
+	case <-f.r.Context().Done():
+		return false
+	case <-time.After(cutRetry):
+	}
+	f.tried = nil
 	return f.betterTarget(host)
 }
 
@@ -195,7 +214,8 @@ func (f *proxyRequest) send(host string, try func(fresh bool) *failure) {
 			return
 		}
 		fresh = true // if one idle connection was closed, others probably were too
-		if fail.dial && !f.nextTarget(host) || fail.lost && !f.betterTarget(host) {
+		cut := fail.dial && (isTimeout(fail.err) || f.target.Standing() == peers.Unreached)
+		if fail.dial && !f.nextTarget(host) && (!cut || !f.outwait(host, begun)) || fail.lost && !f.betterTarget(host) {
 			f.fail(fail)
 			return
 		}

@@ -69,6 +69,27 @@ func TestOnlyRequestsThatCanMoveLeaveAnUnreachedNode(t *testing.T) {
 	}
 }
 
+func TestARequestOutwaitsAShortCutOfItsLastCopy(t *testing.T) {
+	for standing, want := range map[peers.Standing]int{peers.Unreached: 200, peers.Lost: 502, peers.Reached: 502} {
+		closed := refusing(t)
+		g, back := newRig(t), saying(t, "back")
+		g.apply(routeTo(closed))
+		g.stand(closed, standing)
+		status := make(chan int, 1)
+		go func() {
+			resp, _ := g.do("POST", "/", nil)
+			status <- resp.StatusCode
+		}()
+		eventually(t, "a retry or an answer", func() (bool, string) {
+			return len(status) > 0 || g.router.counters.retries.Load() > 0, ""
+		})
+		g.apply(routeTo(back))
+		if got := <-status; got != want {
+			t.Errorf("standing %d: status %d, want %d", standing, got, want)
+		}
+	}
+}
+
 func TestASessionOutlastsACut(t *testing.T) {
 	far, near := saying(t, "far"), saying(t, "near")
 	route := routeTo(far, near)
