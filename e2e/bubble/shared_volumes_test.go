@@ -126,7 +126,7 @@ func TestSharedVolumesAreRestoredAndMovedTogether(t *testing.T) {
 
 		r.machines[v.Current.NodeName].powerOff()
 		time.Sleep(time.Minute) // virtual
-		if p := r.processes("shop"); len(p) != 0 {
+		if p := r.processes("shop"); slices.ContainsFunc(p, reachable) {
 			t.Fatalf("they run without their volumes: %+v", p)
 		}
 		r.must(r.UpdateNode(r.ctx, old, client.NodeChange{Draining: new(false), Cordoned: new(false)}))

@@ -53,7 +53,7 @@ func TestAServiceStartsAgainWithoutItsLostVolume(t *testing.T) {
 		home.powerOff()
 		r.advises("slipway nodes remove " + home.name + "; then: slipway volumes give-up web -a shop")
 		time.Sleep(time.Minute) // virtual
-		if p := r.processes("shop"); len(p) != 0 {
+		if p := r.processes("shop"); slices.ContainsFunc(p, reachable) {
 			t.Fatalf("it runs without its volume: %+v", p)
 		}
 		r.must(r.GiveUpVolume(r.ctx, "shop", id))
@@ -112,3 +112,6 @@ func TestAServiceWaitsForItsDisk(t *testing.T) {
 		r.readyOn(1)
 	})
 }
+
+// reachable reports whether a process is on a node that answers.
+func reachable(p api.ProcessInfo) bool { return p.Status != "unreachable" }

@@ -92,7 +92,7 @@ func (s *Server) UpdateNode(ctx context.Context, r *pb.UpdateNodeRequest) (*api.
 	return s.shown(ctx, n), nil
 }
 
-// RemoveNode removes a node that is down or runs nothing from the rack.
+// RemoveNode removes a node that is silent or runs nothing from the rack.
 func (s *Server) RemoveNode(ctx context.Context, r *pb.NodeRequest) error {
 	req := s.request(ctx, r.GetRequestId())
 	v, n, err := s.readNode(ctx, r.GetNode())
@@ -100,9 +100,10 @@ func (s *Server) RemoveNode(ctx context.Context, r *pb.NodeRequest) error {
 		return s.repeated(req, "node", err)
 	}
 	for p := range v.ProcessesOn(n.ID) {
-		if spec, ok := v.Spec(p.Release, p.Service); ok && p.Kind == api.KindService && spec.Pinned() {
+		spec, ok := v.Spec(p.Release, p.Service)
+		if ok && p.Kind == api.KindService && spec.Pinned() && n.Status == api.NodeReady {
 			return api.Errorf(api.CodeConflict,
-				"node %s runs %s, whose data would be lost; move them with: slipway nodes drain %s; to lose them instead, stop its agent, and remove the node when it is down",
+				"node %s runs %s, whose data would be lost; move them with: slipway nodes drain %s; to lose them instead, stop its agent, and remove the node when it is no longer ready",
 				n.Name, p.Key(), n.ID)
 		}
 	}
