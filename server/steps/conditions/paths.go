@@ -72,6 +72,9 @@ func (p *pass) brokenPaths(n *api.Node) *api.NodeCondition {
 	if condition.Find(n.Conditions, api.NodeNetwork, condition.Broken) == nil && !p.reached(n.Since.Add(retestMax)) {
 		return nil
 	}
+	if !slices.ContainsFunc(end.accusers, p.hasRetested) {
+		return nil
+	}
 	c := &api.NodeCondition{Part: api.NodeNetwork, Reason: condition.Broken, Message: end.example}
 	switch {
 	case p.paths.blames(n.ID):
@@ -80,4 +83,10 @@ func (p *pass) brokenPaths(n *api.Node) *api.NodeCondition {
 		return nil
 	}
 	return c
+}
+
+// hasRetested reports whether a node's report is newer than its last outage, in which it may have reached nobody.
+func (p *pass) hasRetested(node api.NodeID) bool {
+	n, ok := p.v.Node(node)
+	return ok && (len(n.Outages) == 0 || p.reached(n.Since.Add(retestMax)))
 }
