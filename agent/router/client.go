@@ -35,8 +35,9 @@ func Dial(socket string) *Client {
 	}}}
 }
 
-// watchWait limits one long poll of Watch. callMax is how long the router may take to answer, beyond such a wait.
-const watchWait, callMax = 30 * time.Second, 10 * time.Second
+// watchWait limits one long poll of Watch. callMax is how long the router may take to answer, beyond such a wait. It is
+// longer than the agent's own limit, by which that tells a hung router from one that has exited.
+const watchWait, callMax = 30 * time.Second, 30 * time.Second
 
 // Apply makes a table the current one. When it returns without an error, every new request uses the table. If the
 // table is older than the current one, the error is api.CodeConflict.

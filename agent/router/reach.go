@@ -82,11 +82,11 @@ func (r *Router) activity(v peers.View) map[netip.Prefix]peers.Activity {
 }
 
 // unhealthy returns why the router fails its health check; "" if it passes.
-func (r *Router) unhealthy(t *routes.Table) string {
+func (r *Router) unhealthy(t *routes.Table, check *http.Request) string {
 	if t.Spec.Draining {
 		return "the node drains"
 	}
-	return string(r.peers.Problem())
+	return string(r.peers.Problem(check.Header.Get(peers.BalancerHeader)))
 }
 
 // postPeers takes the agent's word on its session, and responds when the verdict about the peers has changed.

@@ -30,7 +30,7 @@ func (r *Router) answer(w http.ResponseWriter, req *http.Request) {
 		w.Header()["Connection"] = []string{"close"}
 	}
 	if req.URL.Path == HealthPath {
-		if why := r.unhealthy(t); why != "" {
+		if why := r.unhealthy(t, req); why != "" {
 			refuse(w, http.StatusServiceUnavailable, why)
 			return
 		}

@@ -46,7 +46,7 @@ func serving(image string, as role, count int, variables string) string {
 func (r *rack) nextShop() string {
 	r.version++
 	return `resources:
-  database: {type: postgres, options: {version: 15, mem: 256, durable: ` + fmt.Sprint(r.layout != single) + `}}
+  database: {type: postgres, options: {version: 15, cpu: 900, mem: 256, durable: ` + fmt.Sprint(r.layout != single) + `}}
 services:
   web:` + serving(image, web, 3, fmt.Sprintf("WORK=%s, VERSION=%d", work, r.version)) + `
     resources: [database]

@@ -56,6 +56,7 @@ func (r *rack) startBalancer() {
   balance hdr(X-Visit)
   hash-type map-based sdbm avalanche
   option httpchk GET /slipway/health
+  http-check send-state
   default-server check inter 1s fall 2 rise 1
 `, port, r.socket(port))
 		for _, m := range r.nodes() {

@@ -53,10 +53,12 @@ func sickNode(fault func(*scene, *machine)) func(*scene) {
 	}
 }
 
-// routerHangs expects no trouble, because the agent may cure the fault by restarting the router.
+// routerHangs expects no trouble, because the agent cures the fault by restarting the router.
 func routerHangs(s *scene) {
-	s.hang(s.nodeOf(web), router)
+	m := s.nodeOf(web)
+	s.hang(m, router)
 	s.expectWork()
+	s.expect(healMax, s.health(m, true))
 	s.expectService()
 }
 
@@ -90,7 +92,10 @@ func takeover(what role) func(*scene) {
 		s.isolate(m)
 		s.expect(lease.Wait+2*time.Minute, s.runsOn(what, except(s.nodes(), m)...)) // an election, and the timer's minute
 		s.wait(calm)
-		s.expect(0, s.health(m, false))
+		s.expectService()
+		if s.layout == separate { // one of three machines tells only a load balancer that has other nodes
+			s.expect(0, s.health(m, false))
+		}
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 var (
-	racks     = flag.Int("racks", min(3*runtime.NumCPU(), 8), "how many racks TestEveryFault runs at once")
+	racks     = flag.Int("racks", min(2*runtime.NumCPU(), 8), "how many racks TestEveryFault runs at once")
 	firstSeed = flag.Uint64("seed", 1, "the first seed of the seeded faults")
 	seeds     = flag.Uint64("seeds", 60, "the number of seeded faults")
 )

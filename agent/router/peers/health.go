@@ -37,6 +37,7 @@ type health struct {
 	draining bool
 	booting  bool // the router has not been able to serve anything since it started
 	coverage Coverage
+	wasLast  time.Time // when the load balancer last had no other router
 	contact  time.Time // when the agent last said that the table is the servers' newest
 	// A healthy router with a newer table was first heard at newerSince, and last at newerAt. currentAt is the last time
 	// that such a router was in contact with the servers.

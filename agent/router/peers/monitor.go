@@ -85,11 +85,11 @@ func (m *Monitor) View() View {
 	return m.view
 }
 
-// Problem returns why load balancers should not use the router; "" if they should.
-func (m *Monitor) Problem() Problem {
+// Problem returns why a load balancer should not use the router; "" if it should. state is its BalancerHeader.
+func (m *Monitor) Problem(state string) Problem {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.watch.problem(time.Now())
+	return m.watch.problemFor(state, time.Now())
 }
 
 // Await returns the verdict when its revision is not after, or after a few seconds. current means that the agent has a
