@@ -43,7 +43,7 @@ func TestCommandsOfTroubles(t *testing.T) {
 }
 
 // commandOf returns the arguments of a call of command(app, words...), or of a text that ends with a command line; nil
-// for any other node. A word that is computed becomes "name".
+// for any other node. A word that is computed becomes "name", or a number where a flag needs one.
 func commandOf(node ast.Node) (args []string) {
 	if text, ok := textOf(node); ok {
 		if _, line, ok := strings.Cut(text, ": slipway "); ok {
@@ -61,6 +61,9 @@ func commandOf(node ast.Node) (args []string) {
 		word, ok := textOf(arg)
 		if !ok {
 			word = "name"
+		}
+		if !ok && len(args) > 0 && args[len(args)-1] == "--max" {
+			word = "2"
 		}
 		args = append(args, word)
 	}

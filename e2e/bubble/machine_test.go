@@ -225,6 +225,12 @@ func (g guarded) Pull(ctx context.Context, ref string, progress func(done, total
 	return g.Engine.Pull(ctx, ref, progress)
 }
 
+// Start lets the main program begin before it returns. The ledger would otherwise take an early command for it.
+func (g guarded) Start(ctx context.Context, id api.ProcessID) (pid int, err error) {
+	defer time.Sleep(time.Microsecond) // virtual: it passes only when the program waits for something
+	return g.Engine.Start(ctx, id)
+}
+
 // Create notes what a container gets.
 func (g guarded) Create(ctx context.Context, s runtime.Spec) error {
 	g.m.mounts.Store(s.ID, s.Mounts)

@@ -16,6 +16,7 @@ func (s *search) capped(t *api.Trouble, x *service) bool {
 	t.State, t.Summary = "overloaded", t.Object+" needs more copies than its maximum"
 	t.Since = c.Since
 	t.Evidence = []string{fmt.Sprintf("its load needs %d copies, and its maximum is %d", c.Need, c.Max), c.Reason}
-	t.Advice = "Raise the maximum in the manifest, or with: " + command(x.app.Name, "scale", t.Object, "--max", "N")
+	need := fmt.Sprint(c.Need)
+	t.Advice = "Raise the maximum in the manifest, or with: " + command(x.app.Name, "scale", t.Object, "--max", need)
 	return true
 }

@@ -167,9 +167,11 @@ func TestLongWatchIsNoTrouble(t *testing.T) {
 
 func TestLostNodeIsTheCause(t *testing.T) {
 	r := newRack(t, "node n1", "release v1 web=1 worker=1", "promote v1", "run 20s", "down n1", "run 40s")
-	list := r.want("node/n1 away", "service/shop/web down < node/n1", "service/shop/worker down < node/n1")
+	list := r.want("node/n1 away", "service/shop/web degraded < node/n1", "service/shop/worker degraded < node/n1")
 	r.says(list[0], "slipway nodes info n1", "slipway nodes remove n1")
-	r.do("node n2", "run 20s")
+	r.do("node n2", "cordon n2", "run 40s") // a witness, which does not reach it either
+	r.want("node/n1 away", "service/shop/web down < node/n1", "service/shop/worker down < node/n1")
+	r.do("uncordon n2", "run 20s")
 	r.want("node/n1 away")
 	r.do("up n1", "run 1s")
 	r.want()
