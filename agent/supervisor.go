@@ -182,7 +182,8 @@ func (s *supervisor) run(ctx context.Context, a *api.Assignment, l Local) (parke
 		if !wake.IsZero() {
 			timer.Reset(max(0, wake.Sub(s.now())))
 		}
-		if f.await(ctx, timer.C); ctx.Err() != nil {
+		f.await(ctx, timer.C)
+		if ctx.Err() != nil {
 			return false
 		}
 	}

@@ -178,7 +178,7 @@ func TestANodeOfTheLastVersionJoinsAgain(t *testing.T) {
 			return said, strings.Contains(said, "expired on") && strings.Contains(said, "empty "+dir)
 		})
 		node.stop()
-		status(api.NodeDown)
+		status(api.NodeUnreachable)
 		join := func(token string) error {
 			if err := os.RemoveAll(dir); err != nil {
 				t.Fatal(err)

@@ -30,7 +30,8 @@ func (d *Decider) spread(v *state.View, _ state.Changes, in steps.Input) (cmds [
 	for range v.Nodes() {
 		nodes++
 	}
-	if d.spreadDue = in.Now.Add(spreadEvery); nodes < 2 || v.Format() < state.FormatV05 {
+	d.spreadDue = in.Now.Add(spreadEvery)
+	if nodes < 2 || v.Format() < state.FormatV05 {
 		d.spreadDue = time.Time{}
 	} else if calm {
 		cmds = d.spreadRound(v, in, 1+nodes/spreadNodes)
@@ -51,7 +52,8 @@ func (d *Decider) spreadRound(v *state.View, in steps.Input, moves int) (cmds []
 			d.spreadFrom = s.Key.String()
 			break
 		}
-		if copies += s.Want[0].Count; !maySpread(v, s, in.Now) {
+		copies += s.Want[0].Count
+		if !maySpread(v, s, in.Now) {
 			continue
 		}
 		p, to := d.cluster.Crowded(v, s, s.Want[0].Release)
