@@ -133,3 +133,16 @@ func TestExclusiveProcessesEndWithTheirLease(t *testing.T) {
 		})
 	}
 }
+
+// TestRemovingANodeWaitsForItsLeases: the operator cannot tell a dead node from one that is cut off, either.
+func TestRemovingANodeWaitsForItsLeases(t *testing.T) {
+	inBubble(t, []string{"n1", "n2"}, func(r *rack) {
+		succeeded(r, r.deploy("shop", services("", "one: singleton: true")))
+		node := r.newest("shop", "one").Node
+		r.machines[node].powerOff()
+		wait(20 * time.Second)
+		says(r.t, r.RemoveNode(r.ctx, node), "may still be running shop/one")
+		wait(lease.Wait)
+		r.must(nil, r.RemoveNode(r.ctx, node))
+	})
+}

@@ -4,9 +4,11 @@ import (
 	"context"
 	"regexp"
 	"slices"
+	"time"
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/internal/lease"
 	"slipway/raftstore/state"
 	"slipway/server/steps/edge"
 )
@@ -114,8 +116,26 @@ func (s *Server) RemoveNode(ctx context.Context, r *pb.NodeRequest) error {
 				record.Key(), n.Name, record.App)
 		}
 	}
+	if p := leasedOn(v, n); p != nil {
+		return api.Errorf(api.CodeConflict,
+			"node %s may still be running %s, which must never run twice; try again in %.0f seconds, when its lease has ended",
+			n.Name, p.Key(), max(lease.RenewEvery, n.Outage.Since.Add(lease.Wait+time.Second).Sub(s.cfg.Now())).Seconds())
+	}
 	_, err = s.propose(ctx, req, "node", state.RemoveNode{Node: n.ID})
 	return err
+}
+
+// leasedOn returns a process of a silent node whose lease may not have ended yet, or nil.
+func leasedOn(v *state.View, n *api.Node) *api.Process {
+	if n.Outage == nil || !n.Reads(state.FormatV05) {
+		return nil
+	}
+	for p := range v.ProcessesOn(n.ID) {
+		if v.Exclusive(p) && !slices.Contains(n.Outage.Unleased, p.ID) {
+			return p
+		}
+	}
+	return nil
 }
 
 // readNode returns a view and a node in it, named by its ID or its name.
