@@ -84,7 +84,7 @@ func (r *Router) activity(v peers.View) map[netip.Prefix]peers.Activity {
 // unhealthy returns why the router fails its health check; "" if it passes.
 func (r *Router) unhealthy(t *routes.Table, check *http.Request) string {
 	if t.Spec.Draining {
-		return "the node drains"
+		return "the node drains, or the other nodes do not reach it"
 	}
 	return string(r.peers.Problem(check.Header.Get(peers.BalancerHeader)))
 }

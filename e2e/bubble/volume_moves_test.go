@@ -182,3 +182,24 @@ func TestDataWithoutRoomStay(t *testing.T) {
 		r.readyOn(2)
 	})
 }
+
+func TestDataDoNotMoveToAFlappingNode(t *testing.T) {
+	inBubble(t, []string{"n1", "n2"}, func(r *rack) {
+		r.onFirstNode(bare(1, volume))
+		for range 3 {
+			r.machines["n2"].stop()
+			wait(20 * time.Second)
+			r.machines["n2"].startAgent()
+			wait(5 * time.Second)
+		}
+		_, err := r.MoveVolume(r.ctx, "shop", r.volume().ID, "n2")
+		says(t, err, "is sick")
+		r.must(r.UpdateNode(r.ctx, "n1", client.NodeChange{Draining: new(true)}))
+		wait(time.Minute)
+		if v := r.volume(); v.Current.NodeName != "n1" {
+			t.Errorf("the drain has moved the data to node %s", v.Current.NodeName)
+		}
+		wait(5 * time.Minute)
+		r.readyOn(2)
+	})
+}

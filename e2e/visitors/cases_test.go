@@ -158,7 +158,10 @@ func documented() map[string][]faultCase {
 			{name: "reboot-without-servers", fault: rebootWithoutServers, terms: headless},
 		},
 		"the network between servers and nodes": {serversCut(6), serversCut(30), serversCut(180)},
-		"the network between nodes":             {peersCut.lasting(80, lone)},
+		"the network between nodes": {
+			peersCut.lasting(80, database),
+			{name: "peers-cut-heals", fault: peersCutHeals, slow: true},
+		},
 		"the disk of a server is full":          {{name: "server-disk-full", fault: leaderDiskFills, terms: harmless}},
 		"the disk of a server hangs":            {{name: "server-disk-hangs", fault: leaderDiskHangs, terms: harmless}},
 		"the disk of a server is lost":          {{name: "server-disk-lost", fault: serverDiskIsLost, terms: unnoticed}},

@@ -99,6 +99,15 @@ func takeover(what role) func(*scene) {
 	}
 }
 
+// peersCutHeals cuts a node without the database off from the other nodes. Its copies leave, and so must its visitors.
+func peersCutHeals(s *scene) {
+	m := except(s.nodes(), s.nodeOf(database), s.nodeOf(files))[0]
+	s.cutPeers(m)
+	s.expect(time.Minute, s.health(m, false))
+	s.wait(45 * time.Second)
+	s.expectService()
+}
+
 func crashWithoutMajority(s *scene) {
 	s.stopServers(s.leader(), s.follower())
 	s.wait(patience)

@@ -76,7 +76,7 @@ func (v *View) edgeTable(t *api.RouteTable) {
 	}
 	t.Watched = table.Len(v.dnsNames) > 0
 	for n := range v.Nodes() {
-		if n.Draining {
+		if n.Draining || CutOff(n) {
 			t.DrainingNodes = append(t.DrainingNodes, n.ID)
 		}
 	}

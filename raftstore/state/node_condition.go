@@ -46,7 +46,7 @@ func (c *change) setConditions(cmd SetConditions) *api.Error {
 		return api.Errorf(api.CodeInvalid, "node %s reports %d conditions; the limit is %d", n.Name, len(cmd.Conditions),
 			conditionsMax)
 	}
-	old := n.Conditions
+	old, wasCutOff := n.Conditions, CutOff(&n)
 	n.Conditions = slices.DeleteFunc(slices.Clone(old), cmd.replaces)
 	for _, now := range cmd.Conditions {
 		now.Inferred = cmd.Inferred
@@ -66,5 +66,16 @@ func (c *change) setConditions(cmd SetConditions) *api.Error {
 		}
 	}
 	c.saveNode(n)
+	if CutOff(&n) != wasCutOff {
+		c.changeTable()
+	}
 	return nil
+}
+
+// CutOff reports whether the copies of a node leave it because the other nodes do not reach it. Its router will not
+// reach their successors, so its visitors must leave too.
+func CutOff(n *api.Node) bool {
+	return slices.ContainsFunc(n.Conditions, func(c api.NodeCondition) bool {
+		return c.Inferred && c.Part == api.NodeNetwork && c.Effect.AtLeast(api.NodeEffectEvacuate)
+	})
 }

@@ -103,6 +103,8 @@ func (v *View) Refusal(r *api.VolumeRecord, n *api.Node, size api.Bytes) string 
 		return "is " + string(n.Status)
 	case !n.Eligible() && !v.Returns(r.Key(), n.ID, api.KindRun):
 		return "takes no new processes"
+	case n.ID != r.Current.Node && n.Conditions.With(api.NodeEffectEvacuate) != nil:
+		return "is sick: " + n.Conditions.With(api.NodeEffectEvacuate).Message
 	case n.ID != r.Current.Node && n.DiskAtLeast(api.DiskNearlyFull):
 		return "has a disk that is nearly full"
 	case n.Disk != nil && n.Disk.Free < size:

@@ -77,6 +77,8 @@ func (p *pass) brokenPaths(n *api.Node) *api.NodeCondition {
 	}
 	c := &api.NodeCondition{Part: api.NodeNetwork, Reason: condition.Broken, Message: end.example}
 	switch {
+	case p.paths.blames(n.ID) && p.hasDatabase(n):
+		c.Effect = api.NodeEffectAvoid
 	case p.paths.blames(n.ID):
 		c.Effect = api.NodeEffectEvacuate
 	case !slices.ContainsFunc(end.accusers, func(accuser api.NodeID) bool { return !p.paths.blames(accuser) }):
@@ -89,4 +91,15 @@ func (p *pass) brokenPaths(n *api.Node) *api.NodeCondition {
 func (p *pass) hasRetested(node api.NodeID) bool {
 	n, ok := p.v.Node(node)
 	return ok && (len(n.Outages) == 0 || p.reached(n.Since.Add(retestMax)))
+}
+
+// hasDatabase reports whether a database serves on a node. If other nodes do not reach it, the copies beside it are the
+// only ones of its app that work, so they must keep their place and their visitors.
+func (p *pass) hasDatabase(n *api.Node) bool {
+	for q := range p.v.ProcessesOn(n.ID) {
+		if spec, ok := p.v.Spec(q.Release, q.Service); ok && q.HoldsSlot() && spec.Resource != "" && spec.Pinned() {
+			return true
+		}
+	}
+	return false
 }

@@ -104,7 +104,12 @@ func TestTheRightEndOfABrokenPathIsBlamed(t *testing.T) {
 			r.must(cmd)
 		}
 		r.after(time.Second, "") // the nodes have only just arrived
+		version := r.View().RoutesVersion()
 		r.after(retestMax, c.want)
+		table, leaving := r.View().RouteTable(), strings.Count(c.want, "evacuate")
+		if len(table.DrainingNodes) != leaving || leaving > 0 && table.Version == version {
+			t.Errorf("%s: table %d, after %d, sends away the visitors of %s", c.reports, table.Version, version, table.DrainingNodes)
+		}
 		for _, id := range c.nodes {
 			r.must(state.ReportPaths{Node: api.NodeID(id)})
 		}

@@ -11,8 +11,14 @@ import (
 // stopSlack is how long after its grace period an unusable node may take to report that a process has stopped.
 const stopSlack = 15 * time.Second
 
+// visitorsLeave is how long load balancers get to drop a node that is cut off, before its own copies leave its router.
+const visitorsLeave = 20 * time.Second
+
 // sick moves the copies of a node that answers, but has a condition. They stay unless a healthy node has room.
 func (p *pass) sick(n *api.Node, c *api.NodeCondition) {
+	if state.CutOff(n) && !p.reached(p.in.Past(c.Since).Add(visitorsLeave)) {
+		return
+	}
 	reason := fmt.Sprintf("the %s of node %s has a fault: %s", c.Part, n.Name, c.Message)
 	unusable := n.Conditions.With(api.NodeEffectUnusable) != nil
 	var movable, lost []*api.Process

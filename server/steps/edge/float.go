@@ -102,6 +102,8 @@ func unhealthy(v *state.View, n *api.Node) string {
 	switch {
 	case n.Status == api.NodeDown, n.Status == api.NodeUnreachable && n.RoutesAcked < v.RoutesVersion():
 		return "node " + n.Name + " is " + string(n.Status)
+	case state.CutOff(n):
+		return "the other nodes do not reach node " + n.Name
 	case !n.Router:
 		return "node " + n.Name + " has no router"
 	case n.Edge.RouterProblem != "":

@@ -148,7 +148,7 @@ func (p *pass) want(svc *api.Service, release api.ReleaseID) ([]api.Want, bool) 
 	if t.old > t.leaving && steps.NoSuccessor(p.v, svc, spec, release) != "" {
 		return svc.Want, false
 	}
-	if t.old > t.leaving && t.unsure && !spec.Agent {
+	if t.old > t.leaving && t.unsure && (!spec.Agent || !p.outagesLast()) {
 		return p.rescaled(svc, spec), false // until the node recovers, or its copies are displaced
 	}
 	b := boundsOf(spec, n)
