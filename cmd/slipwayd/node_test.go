@@ -56,11 +56,16 @@ func (o *fakeServer) Register(_ context.Context, r *pb.RegisterRequest) (*pb.Reg
 
 // Attach implements pb.AgentsServer.
 func (o *fakeServer) Attach(stream pb.Agents_AttachServer) error {
+	received := make(chan uint64, 1000) // without acknowledgements, the node would restart its processes by itself
 	go func() {
 		for {
 			select {
 			case <-stream.Context().Done():
 				return
+			case seq := <-received:
+				if stream.Send(&pb.ServerMessage{Kind: &pb.ServerMessage_Acknowledged{Acknowledged: seq}}) != nil {
+					return
+				}
 			case list := <-o.sets:
 				set := &pb.AssignmentSet{}
 				for _, a := range list {
@@ -84,6 +89,9 @@ func (o *fakeServer) Attach(stream pb.Agents_AttachServer) error {
 			}
 		}
 		o.mu.Unlock()
+		if reports := m.GetStatuses(); reports != nil {
+			received <- reports.Seq
+		}
 	}
 }
 
