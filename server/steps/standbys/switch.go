@@ -17,6 +17,9 @@ const (
 	// abortedFor, unless the primary is lost.
 	switchMax  = 30 * time.Second
 	abortedFor = 5 * time.Minute
+	// unmanagedMax is how long a primary keeps its role on an unreachable node. By then its clients there have moved:
+	// they would not learn of a new primary.
+	unmanagedMax = 90 * time.Second
 	// replayMax is how long a forced failover waits for a standby that runs, and replays what it has.
 	replayMax = 2 * time.Minute
 	// checkpointFor is how long a checkpoint keeps the stop of a primary short.
@@ -48,6 +51,9 @@ func (p *pass) gone() string {
 	if !p.over(p.x.Aborted, abortedFor) {
 		return ""
 	}
+	if p.unmanaged() {
+		return "the node of the primary has been unreachable for " + unmanagedMax.String()
+	}
 	_, up := p.lead()
 	if q, ok := p.v.Process(p.x.Served); ok && !up && !q.Live() && q.Desired == api.DesiredRun {
 		return "the primary has ended: " + q.Observed.Message
@@ -74,6 +80,26 @@ func (p *pass) gone() string {
 		p.send(Order{Kind: Listen, Process: q, Standby: s.Number}, orderAgain)
 	}
 	return ""
+}
+
+// unmanaged reports whether the leader has long heard the nodes of the standbys, but not that of the primary. That may
+// still serve, but nobody archives its WAL or backs it up.
+func (p *pass) unmanaged() bool {
+	n, known := p.v.Node(p.r.Current.Node)
+	if !known || n.Outage == nil {
+		return false
+	}
+	since := p.in.Since(n.Outage.Since)
+	for _, s := range p.r.Standbys {
+		switch other, _ := p.v.Node(s.Node); {
+		case !s.Counts():
+		case !p.heard(&s):
+			return false
+		default:
+			since = p.in.Since(since, other.Since)
+		}
+	}
+	return p.over(since, unmanagedMax)
 }
 
 // plan begins a planned switch if the primary must go, and a standby is ready for it.
