@@ -59,7 +59,7 @@ func (r *rack) addLoss(rows *bench.Report, name string, f *Fleet, w *witness, ma
 	r.T.Helper()
 	n := f.Alive()
 	took := r.nodeLoss(f, w, n)
-	rows.Add(name, p99(took).Seconds(), "s", "limit", 5, fmt.Sprintf(
+	rows.Add(name, p99(took).Seconds(), "s", "the leader's own wait", 5+float64(n)/1000, fmt.Sprintf(
 		"power of a node gone, to each of its processes assigned elsewhere; %d of %d nodes, %d processes; median %.2f s, longest %.2f s; %s",
 		lost, n, len(took), bench.Median(took).Seconds(), slices.Max(took).Seconds(), machine()))
 }

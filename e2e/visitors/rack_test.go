@@ -15,6 +15,7 @@ import (
 	"slipway/e2e/hosts"
 	"slipway/e2e/programs"
 	"slipway/e2e/rig"
+	"slipway/internal/condition"
 	"slipway/internal/panics"
 )
 
@@ -47,14 +48,15 @@ func (m *machine) parts() []*rig.Part {
 type rack struct {
 	*rig.Test
 	tools
-	layout   layout
-	machines []*machine
-	disks    map[*rig.Part]*disk
-	uplink   string             // the address at which the machines reach the test
-	held     map[*rig.Part]bool // programs that supervise leaves stopped
-	version  int                // of the shop
-	reusable bool
-	closers  []func() error
+	layout    layout
+	machines  []*machine
+	disks     map[*rig.Part]*disk
+	uplink    string             // the address at which the machines reach the test
+	held      map[*rig.Part]bool // programs that supervise leaves stopped
+	version   int                // of the shop
+	reusable  bool
+	distrusts bool // one of its nodes has flapped
+	closers   []func() error
 }
 
 func (r *rack) check(err error) {
@@ -256,7 +258,10 @@ func (r *rack) machinesWhole() error {
 	}
 	nodes, err := r.Client.Nodes(r.briefly())
 	for _, n := range nodes {
-		if !n.Eligible() || n.Conditions.With(api.NodeEffectEvacuate) != nil {
+		// The rack distrusts a node for five minutes after it has flapped. That is no fault, but would skew the next case.
+		sick := n.Conditions.With(api.NodeEffectEvacuate)
+		r.distrusts = r.distrusts || sick != nil && sick.Reason == condition.Flapping
+		if !n.Eligible() || sick != nil && sick.Reason != condition.Flapping {
 			return fmt.Errorf("node %s is %s, with the conditions %+v", n.Name, n.Status, n.Conditions)
 		}
 	}

@@ -51,7 +51,7 @@ func (r *rack) play(c faultCase) record {
 	}
 	stop()
 	s.seen.stored = s.readBack()
-	r.reusable = s.seen.unhealed == "" && !c.spoils
+	r.reusable = s.seen.unhealed == "" && !c.spoils && !r.distrusts
 	for _, p := range promises {
 		if found := p.check(s.seen); len(found) > 0 && !c.compared {
 			s.T.Errorf("BROKEN %s: %s", p.name, strings.Join(found, "; "))
