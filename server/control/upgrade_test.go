@@ -11,7 +11,9 @@ func TestPlanOfAnUpgrade(t *testing.T) {
 	at := func(name, version string, newest uint32) api.Server {
 		return api.Server{ID: "id-" + name, Name: name, Version: version, Status: "alive", Voter: true, Formats: api.Formats{Oldest: 1, Newest: newest}}
 	}
-	node := func(name, version string) api.Node { return api.Node{Name: name, Version: version, Status: api.NodeReady} }
+	node := func(name, version string) api.Node {
+		return api.Node{Name: name, Version: version, Status: api.NodeReady}
+	}
 	silent, joining := at("s3", "v1", 2), at("s3", "v1", 2)
 	silent.Status, joining.Voter = "silent", false
 	old := []api.Server{at("s1", "v1", 2), at("s2", "v1", 2), at("s3", "v1", 2)}
