@@ -123,7 +123,13 @@ func TestKeysOfAnIssuer(t *testing.T) {
 	v, s := rackFor(t, api.JobGitHub, i.Issuer()), NewIssuers(func() time.Time { return now })
 	check := func(what, want string) {
 		t.Helper()
-		_, err := s.Job(t.Context(), v, i.Sign(i.GitHub(Audience(v)), nil))
+		// For a moment after a fetch has ended, the library gives its result to new callers too. The ten seconds that
+		// this test skips would outlast that.
+		var err error
+		asked := i.Requests.Load()
+		for deadline := time.Now().Add(askMax); i.Requests.Load() == asked && time.Now().Before(deadline); {
+			_, err = s.Job(t.Context(), v, i.Sign(i.GitHub(Audience(v)), nil))
+		}
 		says(t, what, err, want)
 		now = now.Add(documentAge)
 	}
