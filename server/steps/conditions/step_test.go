@@ -144,3 +144,22 @@ func TestAFlappingNode(t *testing.T) {
 		r.after(time.Minute, "")
 	}
 }
+
+func TestACutOffNodeWithADatabaseKeepsItsVisitors(t *testing.T) {
+	for node, want := range map[api.NodeID]string{"c": "c network broken avoid", "a": "c network broken evacuate"} {
+		r := newRack(t, "abc")
+		key := api.ServiceKey{App: "shop", Service: "resource-db"}
+		spec := api.ServiceSpec{Name: key.Service, Resource: "postgres", Singleton: true, Scale: api.Scale{Count: 1},
+			Volumes: []api.Volume{{Name: "data", Path: "/data"}}}
+		r.must(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{spec}}},
+			state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}},
+			state.SetWant{Key: key, Want: []api.Want{{Release: "R1", Count: 1}}},
+			state.ApplyPlan{Place: []api.Group{{Key: key, Release: "R1", Copies: []api.Copy{{ID: "p1", Slot: 1, Node: node}}}}})
+		for _, accuser := range []api.NodeID{"a", "b"} {
+			report := state.ReportPaths{Node: accuser}
+			report.Paths.Broken = []api.BrokenPath{{To: "c"}}
+			r.must(report)
+		}
+		r.after(retestMax+time.Second, want)
+	}
+}

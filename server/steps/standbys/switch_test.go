@@ -1,0 +1,43 @@
+package standbys
+
+import (
+	"testing"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+	"slipway/server/steps"
+)
+
+// The standbys hear the primary all the time. Only the leader's view of the nodes differs.
+func TestWhenAnUnreachablePrimaryIsReplaced(t *testing.T) {
+	const never = 10 * time.Minute
+	for name, c := range map[string]struct {
+		silent []api.NodeID
+		after  time.Duration
+	}{
+		"only its node is unreachable": {[]api.NodeID{"n1"}, unmanagedMax},
+		"a standby's node is too":      {[]api.NodeID{"n1", "n2"}, never},
+		"all nodes are":                {[]api.NodeID{"n1", "n2", "n3"}, never},
+	} {
+		r := newRestored(t)
+		answers := map[api.NodeID]Answer{"n2": {Streams: true}, "n3": {Streams: true}}
+		for _, n := range c.silent {
+			r.must(state.MarkSilent{Node: n, From: api.NodeReady, To: api.NodeUnreachable})
+			answers[n] = Answer{Problem: "no answer"}
+		}
+		for r.now.Sub(noon) < never && !r.record().Switching() {
+			r.now = r.now.Add(time.Second)
+			next := r.watch.Step(r.View(), r.record(), steps.Input{Now: r.now, IDs: api.NewIDs(r.View().Index()), Leader: noon})
+			if next.Command != nil {
+				r.must(next.Command)
+			}
+			for _, o := range next.Orders {
+				r.watch.Answered(o, answers[o.Process.Node], r.now)
+			}
+		}
+		if got := r.now.Sub(noon); got != c.after {
+			t.Errorf("%s: the primary kept its role for %s, want %s", name, got, c.after)
+		}
+	}
+}
