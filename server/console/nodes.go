@@ -195,7 +195,7 @@ func pairs(text, separator string) (map[string]string, error) {
 
 func askRemoveNode(l *call) (*form, error) {
 	f, info, err := l.nodeForm("Remove", "remove")
-	f.Says = "Only a node that is down or empty can be removed. Its agent cannot connect again."
+	f.Says = "Only a node that is empty, unreachable or down can be removed. Its agent cannot connect again."
 	f.Danger, f.Confirm = true, info.Node.Name
 	for i := range info.Volumes {
 		r := &info.Volumes[i]

@@ -20,11 +20,12 @@ func (s CLI) removeNodeCommand() *cobra.Command {
 	var reach machines.Reach
 	var options machines.Options
 	c := s.NewCommand(shell.Command{
-		Use: "remove NODE", Names: shell.NodeNames, Short: "Remove a node that is down or empty", Args: shell.Between(1, 1),
-		Long: "Remove a node that is down or empty. If it has the data of databases or volumes, the command lists\n" +
-			"them. On a terminal, it asks first. Services that had data there wait until you restore it or give\n" +
-			"it up. The agent of the node cannot connect any more; to join the machine again, empty its data\n" +
-			"directory first.\n\n" +
+		Use: "remove NODE", Names: shell.NodeNames, Short: "Remove a node that is empty, unreachable or down",
+		Args: shell.Between(1, 1),
+		Long: "Remove a node that is empty, unreachable or down. If it has the data of databases or volumes, the\n" +
+			"command lists them. On a terminal, it asks first. Services that had data there wait until you restore\n" +
+			"it or give it up. The agent of the node cannot connect any more; to join the machine again, empty its\n" +
+			"data directory first.\n\n" +
 			"With --clean, its server leaves the rack too, and Slipway is taken off the machine over SSH. Its data\n" +
 			"move to /var/lib/slipway/removed-TIME, so it can join again.",
 		Example: "  slipway nodes remove n3\n  slipway nodes remove n3 --clean",
