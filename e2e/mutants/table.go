@@ -108,7 +108,7 @@ var Mutants = []Mutant{
 		"case in.Heartbeats != nil && quiet(n, in):", "case in.Heartbeats == nil && quiet(n, in):", nodeDown},
 	{"no brake in a rack of three", "server/steps/liveness/brake.go", "return silent >= holdFrom &&",
 		"return silent > holdFrom &&", nodeDown},
-	{"a leader counts its own pause", "server/steps/steps.go", "return Later(in.Leader, in.Resumed)", "return in.Leader",
+	{"a leader counts its own pause", "server/steps/steps.go", ":= Later(in.Leader, in.Resumed)", ":= in.Leader",
 		Finder{"./server/steps/liveness", "TestStep"}},
 	{"a successor starts before the lease has ended", "server/steps/displace/silent.go",
 		"return p.silentFor(n, lease.Wait)", "return p.silentFor(n, lease.Wait/2)", promises},

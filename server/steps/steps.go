@@ -57,8 +57,15 @@ func (in Input) Since(began ...time.Time) time.Time {
 	return at
 }
 
-// Listening returns since when this leader has been able to hear the nodes.
-func (in Input) Listening() time.Time { return Later(in.Leader, in.Resumed) }
+// Listening returns since when this leader has been able to hear the nodes. It counts back from now by the monotonic
+// clock, so the result can be compared with times from the state even if the wall clock has been set since.
+func (in Input) Listening() time.Time {
+	since := Later(in.Leader, in.Resumed)
+	if since.IsZero() {
+		return since
+	}
+	return in.Now.Add(since.Sub(in.Now))
+}
 
 // Past returns a time from the state. If a clock that was far ahead wrote it, it returns Listening instead.
 func (in Input) Past(t time.Time) time.Time {
