@@ -173,6 +173,10 @@ func documented() map[string][]faultCase {
 			{name: "node-disk-hangs", fault: sickNode(diskFrozen.strike), slow: true},
 			{name: "node-disk-read-only", fault: sickNode(diskAborted.strike), slow: true},
 		},
+		"a clock is wrong": {
+			wrongClock("ahead", time.Hour, leader), wrongClock("behind", -time.Hour, leader),
+			wrongClock("ahead", time.Hour, singleton), wrongClock("behind", -time.Hour, database),
+		},
 		"an upstream registry is down": {
 			{name: "registry-down", before: deployFromUpstream, fault: (*scene).expectChange, terms: harmless},
 		},

@@ -162,9 +162,11 @@ func (r *rack) inspectLogs() {
 }
 
 // upgrade restarts a program with the version under test.
-func (r *rack) upgrade(p *rig.Part) {
+func (r *rack) upgrade(p *rig.Part) { r.restartFrom(p, r.bin) }
+
+func (r *rack) restartFrom(p *rig.Part, bin string) {
 	p.Stop()
-	p.Use(r.bin)
+	p.Use(bin)
 	r.check(p.Start())
 	r.Settle()
 }

@@ -132,8 +132,6 @@ func TestAnUpgradeCanBeWorse(t *testing.T) {
 }
 
 func TestEveryDocumentedFailureHasACase(t *testing.T) {
-	// All hosts share the kernel's clock. The page says how this row is tested instead.
-	const impossible = "a clock is wrong"
 	page, err := os.ReadFile("../../docs/trust/failures.md")
 	if err != nil {
 		t.Fatal(err)
@@ -143,7 +141,7 @@ func TestEveryDocumentedFailureHasACase(t *testing.T) {
 	unseen := documented()
 	for _, line := range strings.Split(strings.TrimSpace(table), "\n")[2:] {
 		row := strings.TrimSpace(strings.Split(line, "|")[1])
-		if len(unseen[row]) == 0 && row != impossible {
+		if len(unseen[row]) == 0 {
 			t.Errorf("the row %q has no case", row)
 		}
 		delete(unseen, row)
