@@ -425,6 +425,11 @@ func TestLeaderLossTouchesNoProcess(t *testing.T) {
 			t.Errorf("process %s is %s after changes of the leader: %s", p.ID, p.Observed.State, p.Observed.Message)
 		}
 	}
+	for n := range w.State.View().Nodes() {
+		if len(n.Outages) > 0 {
+			t.Errorf("a new leader has called node %s unreachable at %v", n.Name, n.Outages)
+		}
+	}
 	if len(w.Broken()) > 0 {
 		t.Errorf("%q\n%s", w.Broken(), w.Trace())
 	}
