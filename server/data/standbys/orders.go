@@ -55,9 +55,7 @@ func (c *copies) carryOut(ctx context.Context, o standbys.Order) standbys.Answer
 	case standbys.Poll:
 		a, err = c.poll(ctx, o)
 	case standbys.Listen:
-		var rows [][][]byte
-		rows, err = c.ask(ctx, o, "SELECT 1 FROM pg_stat_wal_receiver WHERE status = 'streaming'")
-		a.Streams = len(rows) > 0
+		a.Streams, err = c.listen(ctx, o)
 	case standbys.Write:
 		a.Fault, err = c.write(ctx, o)
 	case standbys.Join:
@@ -74,6 +72,18 @@ func (c *copies) carryOut(ctx context.Context, o standbys.Order) standbys.Answer
 		a.Problem = err.Error()
 	}
 	return a
+}
+
+// listen reports whether a standby streams from the primary, or is about to because it reaches o.Primary again.
+func (c *copies) listen(ctx context.Context, o standbys.Order) (bool, error) {
+	rows, err := c.ask(ctx, o, "SELECT 1 FROM pg_stat_wal_receiver WHERE status = 'streaming'")
+	if err != nil || len(rows) > 0 || o.Primary == nil {
+		return len(rows) > 0, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, askMax)
+	defer cancel()
+	knock := "timeout 1 pg_isready -q -U slipway_standby -h " + quote(o.Primary.Observed.Addr)
+	return helper.Shell(ctx, c.cfg.Agents, o.Process, knock, nil, nil) == nil, nil
 }
 
 // functions has what role.sh calls for each kind of order.

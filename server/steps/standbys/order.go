@@ -22,7 +22,7 @@ const (
 	Fence Kind = "fence"
 	// Poll asks the primary how far it and its standbys are.
 	Poll Kind = "poll"
-	// Listen asks a standby whether it streams.
+	// Listen asks a standby whether it streams. If Primary is set, it is enough that the standby can connect to it.
 	Listen Kind = "listen"
 	// Reach asks a standby whether Primary answers it.
 	Reach Kind = "reach"

@@ -20,6 +20,8 @@ const (
 	// unmanagedMax is how long a primary keeps its role on an unreachable node. By then its clients there have moved:
 	// they would not learn of a new primary.
 	unmanagedMax = 90 * time.Second
+	// reconnectMax is how much longer a silent primary keeps its role if it accepts connections, but no standby streams.
+	reconnectMax = 10 * time.Second
 	// replayMax is how long a forced failover waits for a standby that runs, and replays what it has.
 	replayMax = 2 * time.Minute
 	// checkpointFor is how long a checkpoint keeps the stop of a primary short.
@@ -75,11 +77,21 @@ func (p *pass) gone() string {
 	if silent {
 		return fmt.Sprintf("the primary has not answered for %s, and no standby hears it", limit)
 	}
+	p.listen(limit)
+	return ""
+}
+
+// listen asks the standbys about a primary that has been silent for limit. Just after a network cut, neither they nor
+// the leader have reconnected yet, so at first they also try a new connection.
+func (p *pass) listen(limit time.Duration) {
+	primary, up := p.lead()
+	if !up || p.over(p.reached, limit+reconnectMax) {
+		primary = nil
+	}
 	for _, s := range p.v.Usable(p.r) {
 		q, _ := p.v.Process(s.Process)
-		p.send(Order{Kind: Listen, Process: q, Standby: s.Number}, orderAgain)
+		p.send(Order{Kind: Listen, Process: q, Standby: s.Number, Primary: primary}, orderAgain)
 	}
-	return ""
 }
 
 // unmanaged reports whether the leader has long heard the nodes of the standbys, but not that of the primary. That may

@@ -11,7 +11,6 @@ import (
 
 // The standbys hear the primary all the time. Only the leader's view of the nodes differs.
 func TestWhenAnUnreachablePrimaryIsReplaced(t *testing.T) {
-	const never = 10 * time.Minute
 	for name, c := range map[string]struct {
 		silent []api.NodeID
 		after  time.Duration
@@ -26,18 +25,39 @@ func TestWhenAnUnreachablePrimaryIsReplaced(t *testing.T) {
 			r.must(state.MarkSilent{Node: n, From: api.NodeReady, To: api.NodeUnreachable})
 			answers[n] = Answer{Problem: "no answer"}
 		}
-		for r.now.Sub(noon) < never && !r.record().Switching() {
-			r.now = r.now.Add(time.Second)
-			next := r.watch.Step(r.View(), r.record(), steps.Input{Now: r.now, IDs: api.NewIDs(r.View().Index()), Leader: noon})
-			if next.Command != nil {
-				r.must(next.Command)
-			}
-			for _, o := range next.Orders {
-				r.watch.Answered(o, answers[o.Process.Node], r.now)
-			}
-		}
-		if got := r.now.Sub(noon); got != c.after {
+		if got := r.untilSwitch(func(o Order) Answer { return answers[o.Process.Node] }); got != c.after {
 			t.Errorf("%s: the primary kept its role for %s, want %s", name, got, c.after)
 		}
 	}
+}
+
+func TestAPrimaryThatIsBackGetsTimeToReconnect(t *testing.T) {
+	for accepts, want := range map[bool]time.Duration{false: unreachedMax, true: unreachedMax + reconnectMax} {
+		got := newRestored(t).untilSwitch(func(o Order) Answer {
+			if o.Standby == 0 {
+				return Answer{Problem: "no answer"}
+			}
+			return Answer{Streams: accepts && o.Primary != nil}
+		})
+		if got < want || got > want+2*time.Second {
+			t.Errorf("accepts connections: %t; replaced after %s, want %s", accepts, got, want)
+		}
+	}
+}
+
+const never = 10 * time.Minute
+
+// untilSwitch takes a step each second, and returns when a switch began.
+func (r *restored) untilSwitch(answer func(Order) Answer) time.Duration {
+	for r.now.Sub(noon) < never && !r.record().Switching() {
+		r.now = r.now.Add(time.Second)
+		next := r.watch.Step(r.View(), r.record(), steps.Input{Now: r.now, IDs: api.NewIDs(r.View().Index()), Leader: noon})
+		if next.Command != nil {
+			r.must(next.Command)
+		}
+		for _, o := range next.Orders {
+			r.watch.Answered(o, answer(o), r.now)
+		}
+	}
+	return r.now.Sub(noon)
 }
