@@ -62,10 +62,13 @@ type Secondary struct {
 	read fs.FileInfo   // the version of the zone that server uses
 	at   netip.Addr    // the gateway in the zone
 	next chan struct{} // closed when the file changes; nil while nobody waits for that
+	away awayDatabases
 }
 
 // NewSecondary returns a secondary that uses the zone in file. The file need not exist yet.
-func NewSecondary(file string, log *slog.Logger) *Secondary { return &Secondary{file: file, log: log} }
+func NewSecondary(file string, log *slog.Logger) *Secondary {
+	return &Secondary{file: file, log: log, away: awayDatabases{}}
+}
 
 func portFile(notes string) string { return notes + ".port" }
 
@@ -113,7 +116,9 @@ func (d *Secondary) refresh() netip.Addr {
 		s = New(net.JoinHostPort(n.Gateway.String(), "53"), n.Domain)
 		s.SetNetworks(n.Network)
 	}
+	before := s.table.Load()
 	s.Set(n.Names)
+	d.away.update(before, s.table.Load(), time.Now())
 	d.server.Store(s)
 	d.read, d.at = info, n.Gateway
 	d.wake()

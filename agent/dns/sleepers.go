@@ -45,6 +45,7 @@ func (d *Secondary) awaitSleeper(from net.Addr, q *dns.Msg) bool {
 	switch slept, woke := d.Sleepers.Wake(ctx, key); { // also if it has an address: its copy may not be healthy yet
 	case !slept:
 		d.Sleepers.Lookup(key)
+		d.awaitDatabase(name)
 		return true
 	case !woke:
 		return false
