@@ -30,7 +30,13 @@ type HTTP struct {
 	ForwardAuth *ForwardAuth `json:"forward_auth,omitzero" since:"12"`
 	// Open are the paths, as the service gets them, that need neither Logins nor ForwardAuth.
 	Open []string `json:"open,omitzero" since:"12"`
+	// Concurrency is how many requests for each copy a router lets wait for their responses at once. With 0, routers
+	// find a limit when the service is overloaded. ConcurrencyOff means no limit.
+	Concurrency int `json:"concurrency,omitzero" since:"14"`
 }
+
+// ConcurrencyOff is the value of HTTP.Concurrency that turns load shedding off.
+const ConcurrencyOff = -1
 
 // Header is a header of responses. Its name is in canonical form. An empty value removes it.
 type Header struct {

@@ -136,6 +136,8 @@ type ServiceRequests struct {
 	Held     int        `json:"held,omitempty"`
 	// Lookups is how often processes have asked DNS for the service. Those that wait for a copy are among Held.
 	Lookups uint64 `json:"lookups,omitempty"`
+	// Shed is how many of the requests got a 503 because the service was overloaded.
+	Shed uint64 `json:"shed,omitzero"`
 }
 
 // DrainingTarget is a process that is no longer in the table but still has requests in flight.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"slipway/api"
+	"slipway/manifest/internal/grammar"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
 )
@@ -48,6 +49,7 @@ func (l *loader) http(s *Service, n *tree.Node) {
 		CORS: l.cors(spec, n.Get("cors")), ForwardAuth: l.forwardAuth(spec, n.Get("forwardAuth")),
 		StripPrefix: n.Get("stripPrefix").Flag(false),
 	}
+	spec.HTTP.Concurrency, _ = grammar.ParseConcurrency(n.Get("concurrency").String("auto"))
 	spec.HTTP.Open = l.openPaths(spec, n.Get("open"))
 	l.checkLoginKeys(spec, n)
 }

@@ -40,6 +40,10 @@ type proxyRequest struct {
 	status int
 	// admitted: the request is meant for a process. The router has neither redirected nor refused it.
 	admitted bool
+	// pattern is the method and the path with its IDs folded, such as "GET /orders/:id".
+	pattern string
+	// shed: the router has answered with 503, because the service is overloaded.
+	shed bool
 	// wroteHeader: the client has got a part of the process's response, so the router cannot send its own.
 	wroteHeader bool
 	// head is how long it took until the response of the process began; 0 before.

@@ -19,6 +19,7 @@ type Metrics struct {
 	errors   *prometheus.CounterVec
 	upstream *prometheus.CounterVec
 	refused  *prometheus.CounterVec
+	shed     *prometheus.CounterVec
 	calls    *prometheus.CounterVec
 	inFlight *prometheus.GaugeVec
 
@@ -33,6 +34,7 @@ type ServiceMetrics struct {
 	upstream *prometheus.CounterVec // of this service, by reason
 	calls    *prometheus.CounterVec // of this service, by status of gRPC
 	Refused  prometheus.Counter
+	Shed     prometheus.Counter
 	Duration prometheus.Observer
 	Retries  prometheus.Counter
 	Cut      prometheus.Counter
@@ -85,6 +87,7 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 		refused: counter("refused_total",
 			"Requests that were not meant for a process: the router redirected them, or refused them by a rule or a pause.",
 			labels...),
+		shed: counter("shed_total", "Requests answered with 503 because the service was overloaded.", labels...),
 		calls: counter("grpc_calls_total", "Calls that a process has ended, by their status of gRPC.",
 			"app", "service", "status"),
 		inFlight: prometheus.NewGaugeVec(prometheus.GaugeOpts{
@@ -94,7 +97,7 @@ func NewMetrics(reg prometheus.Registerer) (*Metrics, error) {
 		routes: make(map[api.ServiceKey]*ServiceMetrics),
 	}
 	for _, c := range []prometheus.Collector{
-		m.requests, m.duration, m.retries, m.cut, m.errors, m.upstream, m.refused, m.calls, m.inFlight,
+		m.requests, m.duration, m.retries, m.cut, m.errors, m.upstream, m.refused, m.shed, m.calls, m.inFlight,
 	} {
 		if err := reg.Register(c); err != nil {
 			return nil, err
@@ -117,6 +120,7 @@ func (m *Metrics) Of(key api.ServiceKey) *ServiceMetrics {
 		upstream: m.upstream.MustCurryWith(labels),
 		calls:    m.calls.MustCurryWith(labels),
 		Refused:  m.refused.WithLabelValues(app, service),
+		Shed:     m.shed.WithLabelValues(app, service),
 		Duration: m.duration.WithLabelValues(app, service),
 		Retries:  m.retries.WithLabelValues(app, service),
 		Cut:      m.cut.WithLabelValues(app, service),
@@ -148,6 +152,7 @@ func (m *Metrics) Keep(spec api.RouteTable) {
 		m.errors.DeletePartialMatch(labels)
 		m.upstream.DeletePartialMatch(labels)
 		m.refused.DeletePartialMatch(labels)
+		m.shed.DeletePartialMatch(labels)
 		m.calls.DeletePartialMatch(labels)
 		m.inFlight.DeletePartialMatch(labels)
 	}

@@ -25,6 +25,7 @@ type TrafficCounter struct {
 	requests atomic.Uint64
 	open     atomic.Int64
 	lookups  atomic.Uint64 // of its name, by processes
+	shed     atomic.Uint64
 }
 
 // Begin counts a request that has arrived.
@@ -32,6 +33,13 @@ func (c *TrafficCounter) Begin() {
 	if c != nil {
 		c.requests.Add(1)
 		c.open.Add(1)
+	}
+}
+
+// Shed counts a request that was refused because of overload.
+func (c *TrafficCounter) Shed() {
+	if c != nil {
+		c.shed.Add(1)
 	}
 }
 
@@ -94,6 +102,7 @@ func (s *Traffic) Status(held func(api.ServiceKey) int) (out []api.ServiceReques
 	for key, c := range s.counts {
 		out = append(out, api.ServiceRequests{
 			Key: key, Requests: c.requests.Load(), Open: int(c.open.Load()), Held: held(key), Lookups: c.lookups.Load(),
+			Shed: c.shed.Load(),
 		})
 	}
 	slices.SortFunc(out, func(a, b api.ServiceRequests) int { return strings.Compare(a.Key.String(), b.Key.String()) })

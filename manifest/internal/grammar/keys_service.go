@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -359,6 +360,10 @@ func httpKeys() Rule {
 	return tableOf(Keys{
 		"auth":     mapOf(name().masked()),
 		"compress": flag(),
+		"concurrency": matching("a number from 1 to 100000, auto or off", func(s string) bool {
+			_, ok := ParseConcurrency(s)
+			return ok
+		}),
 		"cors": tableOf(Keys{"origins": names, "methods": names, "headers": names, "expose": names,
 			"credentials": flag(), "maxAge": seconds(0, dayMax)}),
 		"errors":      mapOf(name()),
@@ -378,6 +383,18 @@ func httpKeys() Rule {
 		"rate":      rate.or(tableOf(Keys{"limit": rate, "burst": whole(1, 100_000)})),
 		"requestId": flag(),
 	})
+}
+
+// ParseConcurrency returns the value of api.HTTP.Concurrency for the text of http.concurrency.
+func ParseConcurrency(s string) (limit int, ok bool) {
+	switch strings.ToLower(s) {
+	case "auto":
+		return 0, true
+	case "off", "false": // tools for YAML 1.1 rewrite off as false
+		return api.ConcurrencyOff, true
+	}
+	limit, err := strconv.Atoi(s)
+	return limit, err == nil && limit >= 1 && limit <= 100_000
 }
 
 // redirects is the grammar of redirects: names, or a map from names to where they lead.
