@@ -26,6 +26,7 @@ part scheduler SLIPWAY_BENCH_SCHEDULER ./scheduler
 part state SLIPWAY_BENCH_STATE ./server
 part raft SLIPWAY_BENCH_RAFT ./raftstore
 part paths SLIPWAY_BENCH_PATHS ./agent/router TestBenchPaths
+part overload SLIPWAY_BENCH_OVERLOAD ./agent/router TestBenchOverload
 part network SLIPWAY_BENCH_NET ./agent/network
 part wireguard SLIPWAY_BENCH_WIREGUARD ./agent/network TestBenchEncryption
 part firewall SLIPWAY_BENCH_FIREWALL ./agent/firewall

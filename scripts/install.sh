@@ -10,6 +10,7 @@ debian_package() {
 	bash_completion) echo bash-completion ;;
 	dpkg-deb) echo dpkg ;;
 	nft) echo nftables ;;
+	node) echo nodejs ;;
 	ip) echo iproute2 ;;
 	wg) echo wireguard-tools ;;
 	busybox) echo busybox-static ;;

@@ -40,7 +40,8 @@
 // challenges of CAs (package certificates), and finds the route of every other request (package routes). Package web
 // does what the service of the route asks for besides, such as checks of passwords and limits. forward_auth.go
 // lets another server decide about the request. forward.go chooses a target and decides about retries.
-// Before that, a request for a paused service waits (routes/pause.go). upstream.go
+// Before that, a request for a paused service waits (routes/pause.go), and so does one for an overloaded service
+// (overload.go). upstream.go
 // writes the request and copies the response over a pooled connection, in the same goroutine. Upgrades continue in
 // upgrade.go. gRPC goes to the process as cleartext HTTP/2, through httputil.ReverseProxy in grpc.go.
 //

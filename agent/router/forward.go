@@ -44,6 +44,7 @@ type proxyRequest struct {
 	pattern string
 	// shed: the router has answered with 503, because the service is overloaded.
 	shed bool
+	turn turn
 	// wroteHeader: the client has got a part of the process's response, so the router cannot send its own.
 	wroteHeader bool
 	// head is how long it took until the response of the process began; 0 before.

@@ -59,6 +59,9 @@ func (e dialError) Unwrap() error { return e.error }
 
 // serveGRPC forwards a call over HTTP/2, with trailers and in both directions at once.
 func (f *proxyRequest) serveGRPC(host string) {
+	if !f.awaitTurn(host) {
+		return
+	}
 	ctx, cancel := context.WithCancelCause(f.r.Context())
 	defer cancel(nil)
 	call := &grpcCall{proxyRequest: f, host: host}
@@ -176,6 +179,7 @@ func (g *grpcCall) answered(resp *http.Response) error {
 	g.updateIdle(func() { g.replied = true })
 	resp.Body = &watchedBody{resp.Body, g, toClient}
 	g.head = time.Since(g.begun)
+	g.endTurn(resp.StatusCode)
 	g.setCookies(resp.Header)
 	return nil
 }

@@ -105,19 +105,24 @@ func (f *proxyRequest) serve(host string) {
 	f.route.Traffic.Begin()
 	defer f.route.Traffic.End()
 	if !f.acquireTarget(host) {
-		if f.r.Context().Err() != nil {
-			f.status = statusClientGone
-			return
-		}
-		f.refuse(http.StatusServiceUnavailable, "no process of "+f.route.Key.String()+" is ready")
-		f.router.failures.note(f.route.Key, f.status, errNoTarget)
+		f.refuseWithoutTarget()
 		return
 	}
+	defer func() { f.endTurn(f.status) }()
 	if f.route.Scheme == api.SchemeGRPC {
 		f.serveGRPC(host)
 		return
 	}
 	f.exchange(host)
+}
+
+func (f *proxyRequest) refuseWithoutTarget() {
+	if f.r.Context().Err() != nil {
+		f.status = statusClientGone
+		return
+	}
+	f.refuse(http.StatusServiceUnavailable, "no process of "+f.route.Key.String()+" is ready")
+	f.router.failures.note(f.route.Key, f.status, errNoTarget)
 }
 
 // mayCall reports whether the client may use a route, if it is a process of the rack.

@@ -49,7 +49,10 @@ func (f *proxyRequest) exchange(host string) {
 		f.send(host, func(bool) *failure { return fail })
 		return
 	}
-	f.send(host, x.try)
+	// The client decides how long an upload takes, and an upgraded connection is no request for long.
+	if x.streamed || x.upgrade != "" || f.awaitTurn(host) {
+		f.send(host, x.try)
+	}
 }
 
 // keepBody buffers a small body, unless the client waits for the process to accept it (100-continue).
@@ -258,6 +261,7 @@ func (x *exchange) forwardInterim(h http1.Response) {
 // writeHead sends the client the status and headers of the response.
 func (x *exchange) writeHead(h http1.Response, up *upload) {
 	x.head = time.Since(x.begun)
+	x.endTurn(h.Status)
 	header := x.w.Header()
 	if w, ok := x.w.(*http1.ResponseWriter); ok && len(header) == 0 && x.cookies == nil {
 		x.status, x.wroteHeader = h.Status, true

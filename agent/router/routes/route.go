@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"slipway/agent/router/clients"
+	"slipway/agent/router/overload"
 	"slipway/agent/router/peers"
 	"slipway/agent/router/targets"
 	"slipway/agent/router/web"
@@ -47,6 +48,8 @@ type Route struct {
 	// no copy and a request starts one.
 	Moved        *api.Redirect
 	Gate, Asleep *Gate
+	// Overload holds and refuses requests while the service is overloaded; nil if its manifest turns that off.
+	Overload *overload.Gate
 	// Traffic counts the requests; nil for none.
 	Traffic *TrafficCounter
 	Web     *web.Options // nil if the service asks for nothing

@@ -114,6 +114,7 @@ func (c *Compiler) Compile(spec api.RouteTable, known map[targets.ID]*targets.Ta
 			t.Drains[id] = max(t.Drains[id], rt.drain)
 			rt.add(tg, keys)
 		}
+		rt.Overload = overloadGate(&rs, rt, before.services[rs.Key])
 		rt.Traffic = c.Traffic.Counter(&rs)
 		rt.divide(c.Canaries.Split(rs.Canary))
 		for _, host := range rs.Hosts {

@@ -1,0 +1,81 @@
+package router
+
+import (
+	"errors"
+	"net/http"
+
+	"slipway/agent/router/overload"
+)
+
+// errOverloaded is logged when requests are shed.
+var errOverloaded = errors.New("the service is overloaded")
+
+// turn is the place of a request under the limit of its service. gate is nil if it has none.
+type turn struct {
+	gate   *overload.Gate
+	ticket overload.Ticket
+}
+
+// awaitTurn holds a request that has a target while its service is at its limit, and then chooses the target again. It
+// returns false if it has refused the request.
+func (f *proxyRequest) awaitTurn(host string) bool {
+	// A load balancer that gets a 503 for its check would give up on the node, and on all other apps.
+	if f.route.Overload == nil || f.r.URL.Path == HealthPath {
+		return true
+	}
+	f.turn.gate = f.route.Overload
+	wait := f.turn.gate.Enter(&f.turn.ticket, f.pattern)
+	if wait == nil {
+		return true
+	}
+	f.forgetTarget()
+	switch admitted := wait(f.r.Context()); {
+	case f.r.Context().Err() != nil:
+		f.status = statusClientGone
+		panic(http.ErrAbortHandler) // a plain return would send a 200
+	case !admitted:
+		f.refuseOverloaded()
+	case !f.reroute(host):
+		f.refuseWithoutTarget()
+	case f.route.Gate != nil && !f.wait(host): // the service was paused meanwhile
+	case !f.acquireTarget(host):
+		f.refuseWithoutTarget()
+	default:
+		return true
+	}
+	return false
+}
+
+// forgetTarget releases a target that has not got the request, so that the outcome counts for no copy and no release.
+func (f *proxyRequest) forgetTarget() {
+	f.target.Release()
+	f.target = nil
+	f.counter.Withdraw()
+	f.counter = nil
+}
+
+func (f *proxyRequest) refuseOverloaded() {
+	f.shed = true
+	f.route.Traffic.Shed()
+	f.route.Metrics.Shed.Inc()
+	f.refuse(http.StatusServiceUnavailable, "the app is overloaded; try again in a moment")
+	f.router.failures.note(f.route.Key, f.status, errOverloaded)
+}
+
+// endTurn makes room for the next request, as soon as the status of this one is known. Later calls do nothing.
+func (f *proxyRequest) endTurn(status int) {
+	if f.turn.gate == nil {
+		return
+	}
+	outcome := overload.Inconclusive
+	switch {
+	case status == statusClientGone, status == http.StatusGatewayTimeout:
+		outcome = overload.Abandoned
+	case status/100 == 2:
+		outcome = overload.Answered
+	case status/100 == 3 && !safe(f.r): // how a form is answered
+		outcome = overload.Answered
+	}
+	f.turn.gate.Leave(&f.turn.ticket, outcome)
+	f.turn.gate = nil
+}

@@ -1,0 +1,249 @@
+package router
+
+import (
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"slipway/e2e/bench"
+	"slipway/e2e/need"
+)
+
+// realServers run the apps of testdata/overload on the socket in descriptor 3. A long poll takes one of gunicorn's
+// four workers, and costs Node nothing.
+var realServers = []struct {
+	command []string
+	pollers int
+}{
+	{[]string{"gunicorn", "--workers", "4", "--bind", "fd://3", "app:app"}, 1},
+	{[]string{"node", "app.js"}, 200},
+}
+
+// serveWith starts a server, and returns its address.
+func serveWith(t *testing.T, command ...string) string {
+	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	socket, err := l.File()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer socket.Close()
+	cmd := exec.Command(need.Path(t, command[0]), command[1:]...)
+	cmd.Dir = "testdata/overload"
+	cmd.Env = append(os.Environ(), "PYTHONDONTWRITEBYTECODE=1")
+	cmd.ExtraFiles = []*os.File{socket}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
+		cmd.Wait()
+	})
+	if got := newCrowd(t, l.Addr().String(), time.Minute).visit("/", nil); got != http.StatusOK {
+		t.Fatalf("%s answers with %d", command[0], got)
+	}
+	return l.Addr().String()
+}
+
+func behindRouter(t *testing.T, app string) string {
+	g := newRig(t)
+	route := routeTo(app)
+	route.Timeout = time.Minute
+	g.apply(route)
+	return g.router.HTTPAddr()
+}
+
+// behindHAProxy sends the app a few more requests than it has workers, and refuses those that would have to wait.
+func behindHAProxy(t *testing.T, app string) string {
+	file := filepath.Join(t.TempDir(), "haproxy.cfg")
+	config := "global\nmaxconn 1000\nlisten app\nmode http\nbind fd@3\ntimeout connect 2s\ntimeout client 60s\n" +
+		"timeout server 60s\ntimeout queue 300ms\nhttp-reuse always\nserver app " + app + " maxconn 8\n"
+	if err := os.WriteFile(file, []byte(config), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return serveWith(t, "haproxy", "-db", "-f", file)
+}
+
+// crowd sends requests, and counts their statuses; 0 stands for no answer in time.
+type crowd struct {
+	sync.WaitGroup
+	addr   string
+	client *http.Client
+
+	mu       sync.Mutex
+	statuses map[int]int
+}
+
+func newCrowd(t *testing.T, addr string, patience time.Duration) *crowd {
+	c := &crowd{addr: addr, statuses: map[int]int{}}
+	c.client = &http.Client{Timeout: patience, Transport: &http.Transport{MaxIdleConnsPerHost: 1000}}
+	t.Cleanup(func() {
+		c.Wait()
+		c.client.CloseIdleConnections()
+	})
+	return c
+}
+
+func (c *crowd) visit(path string, upload io.Reader) (status int) {
+	req, _ := http.NewRequest(http.MethodGet, "http://"+c.addr+path, upload)
+	req.Host = "app.test"
+	if upload != nil {
+		req.Method = http.MethodPost
+	}
+	if resp, err := c.client.Do(req); err == nil {
+		if _, err := io.Copy(io.Discard, resp.Body); err == nil {
+			status = resp.StatusCode
+		}
+		resp.Body.Close()
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.statuses[status]++
+	return status
+}
+
+// arrive sends requests for pages at random times, with a rate a second. It does not wait for the answers.
+func (c *crowd) arrive(rate float64, length time.Duration) {
+	random, began := rand.New(rand.NewPCG(1, 0)), time.Now()
+	for at := time.Duration(0); at < length; at += time.Duration(random.ExpFloat64() / rate * float64(time.Second)) {
+		<-time.After(time.Until(began.Add(at)))
+		c.Go(func() { c.visit("/page", nil) })
+	}
+}
+
+// repeat lets some clients do something again and again.
+func (c *crowd) repeat(clients int, length time.Duration, do func()) {
+	end := time.Now().Add(length)
+	for range clients {
+		c.Go(func() {
+			for time.Now().Before(end) {
+				do()
+			}
+		})
+	}
+}
+
+// capacityOf returns how many pages an app answers a second.
+func capacityOf(t *testing.T, app string) float64 {
+	c, began := newCrowd(t, app, time.Minute), time.Now()
+	c.repeat(8, 5*time.Second, func() { c.visit("/page", nil) })
+	c.Wait()
+	return float64(c.statuses[http.StatusOK]) / time.Since(began).Seconds()
+}
+
+// overloadPhase is the length of the beginning of an overload, and of the time after it.
+const overloadPhase = 30 * time.Second
+
+// overloadAt sends half of an app's capacity and then twice its capacity. It returns the statuses in both phases.
+func overloadAt(t *testing.T, addr string, capacity float64, patience time.Duration) (first, then map[int]int) {
+	newCrowd(t, addr, patience).arrive(capacity/2, 6*time.Second)
+	beginning, rest := newCrowd(t, addr, patience), newCrowd(t, addr, patience)
+	beginning.arrive(2*capacity, overloadPhase)
+	rest.arrive(2*capacity, overloadPhase)
+	beginning.Wait()
+	rest.Wait()
+	return beginning.statuses, rest.statuses
+}
+
+// sideBySide runs a subtest at once. These mostly wait, so the limit of parallel tests would only cost time.
+func sideBySide(t *testing.T, all *sync.WaitGroup, name string, test func(*testing.T)) {
+	all.Go(func() { t.Run(name, test) })
+}
+
+func TestRealServersUnderOverload(t *testing.T) {
+	need.Long(t)
+	need.Program(t, "gunicorn", "node")
+	var all sync.WaitGroup
+	defer all.Wait()
+	for _, server := range realServers {
+		for _, patience := range []time.Duration{3 * time.Second, time.Minute} {
+			sideBySide(t, &all, fmt.Sprint(server.command[0], " ", patience), func(t *testing.T) {
+				app := serveWith(t, server.command...)
+				capacity, addr := capacityOf(t, app), behindRouter(t, app)
+				first, then := overloadAt(t, addr, capacity, patience)
+				t.Logf("capacity %.0f a second; statuses at first %v, then %v", capacity, first, then)
+				if ok, shed := then[200], then[503]; ok < shed/2 || shed < ok/2 || then[0] > ok/50 {
+					t.Error("about half of the requests should be answered, and the others refused")
+				}
+				after := newCrowd(t, addr, patience)
+				after.arrive(capacity/4, 5*time.Second)
+				if after.Wait(); len(after.statuses) != 1 || after.statuses[200] == 0 {
+					t.Errorf("after the overload: %v", after.statuses)
+				}
+			})
+		}
+	}
+}
+
+// slowUpload has a byte every 100 ms.
+type slowUpload struct{}
+
+func (slowUpload) Read(p []byte) (int, error) {
+	<-time.After(100 * time.Millisecond)
+	return copy(p, "x"), nil
+}
+
+func TestRealServersWithMixedTraffic(t *testing.T) {
+	need.Long(t)
+	need.Program(t, "gunicorn", "node")
+	var all sync.WaitGroup
+	defer all.Wait()
+	for _, server := range realServers {
+		sideBySide(t, &all, server.command[0], func(t *testing.T) {
+			c := newCrowd(t, behindRouter(t, serveWith(t, server.command...)), time.Minute)
+			c.repeat(server.pollers, time.Minute, func() { c.visit("/poll", nil) })
+			c.repeat(1+server.pollers/20, time.Minute, func() {
+				c.visit("/report", nil)
+				c.visit("/events", nil)
+				c.visit("/upload", io.LimitReader(slowUpload{}, 30))
+			})
+			c.arrive(10, 10*time.Second)
+			c.arrive(150, time.Second)
+			c.arrive(10, 20*time.Second)
+			c.arrive(60, 5*time.Second)
+			c.arrive(10, 24*time.Second)
+			c.Wait()
+			t.Logf("statuses %v", c.statuses)
+			if len(c.statuses) != 1 || c.statuses[200] == 0 {
+				t.Error("not all requests were answered")
+			}
+		})
+	}
+}
+
+// TestBenchOverload measures the answers within three seconds at twice an app's capacity.
+func TestBenchOverload(t *testing.T) {
+	rows := bench.To(t, "SLIPWAY_BENCH_OVERLOAD")
+	need.Program(t, "gunicorn", "node", "haproxy")
+	for _, server := range realServers {
+		var first, then [2]float64
+		var both sync.WaitGroup
+		for i, behind := range []func(*testing.T, string) string{behindRouter, behindHAProxy} {
+			app := serveWith(t, server.command...)
+			addr := behind(t, app)
+			both.Go(func() {
+				capacity := capacityOf(t, app)
+				a, b := overloadAt(t, addr, capacity, 3*time.Second)
+				most := capacity * overloadPhase.Seconds()
+				first[i], then[i] = float64(a[200])/most, float64(b[200])/most
+			})
+		}
+		both.Wait()
+		name, peer := "overload_"+server.command[0], "HAProxy with maxconn 8"
+		rows.Add(name, then[0], "share", peer, then[1], "answers within 3 s at 200 % load over the capacity, after 30 s")
+		rows.Add(name+"_onset", first[0], "share", peer, first[1], "the same in the first 30 s")
+	}
+}
