@@ -53,6 +53,8 @@ type proxyRequest struct {
 	gone bool
 	// broken: the process ended its response too early.
 	broken bool
+	// rated: rateCopy has run.
+	rated bool
 }
 
 // acquireTarget acquires the target in the session cookie if there is one, otherwise the least busy. If the target was

@@ -77,6 +77,7 @@ func (r *Router) answer(w http.ResponseWriter, req *http.Request) {
 	load := rt.Metrics.InFlight
 	load.Inc()
 	defer func() {
+		f.rateCopy()
 		f.releaseTarget()
 		load.Dec()
 		r.record(f, f.begun)

@@ -33,6 +33,7 @@ func (x *exchange) switchProtocols(c *targets.Conn, h http1.Response) error {
 		return fmt.Errorf("take over the connection of the client: %w", err)
 	}
 	x.status, x.wroteHeader = h.Status, true
+	x.rateCopy()
 	c.Patient()
 	limits := tunnels.Limits{Idle: x.route.IdleTimeout, Stall: x.route.Timeout}
 	t := tunnels.New(x.upgrade, client, c.Conn, limits)

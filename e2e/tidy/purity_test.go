@@ -15,7 +15,7 @@ import (
 
 // decides reports whether a file holds decisions. It is pure, and so is every package of ours that it can call.
 func decides(s *source) bool {
-	folders := []string{"scheduler", "raftstore/state", "server/steps", "server/troubles"}
+	folders := []string{"scheduler", "raftstore/state", "server/steps", "server/troubles", "agent/router/outliers"}
 	return strings.HasPrefix(s.path, "agent/next") ||
 		!strings.HasSuffix(s.pkg, "test") && slices.ContainsFunc(folders, func(f string) bool { return within(s.pkg, f) })
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"slipway/agent/router/clients"
+	"slipway/agent/router/outliers"
 	"slipway/agent/router/overload"
 	"slipway/agent/router/peers"
 	"slipway/agent/router/targets"
@@ -33,7 +34,7 @@ type Route struct {
 	Scheme      api.Scheme
 	Redirect    bool
 	Timeout     time.Duration
-	IdleTimeout time.Duration // how long an upgraded connection may be silent
+	IdleTimeout time.Duration // how long an upgraded connection or an event stream may be silent
 	drain       time.Duration
 	// restricted routes accept only clients from the allowed networks. If allowed is empty, they accept nobody.
 	restricted bool
@@ -58,6 +59,8 @@ type Route struct {
 	sides [2]*Route
 	// part is set for the sides: sessions has the targets of both.
 	part bool
+	// Outliers finds the copies that fail much more often than the others; nil if there are not two to compare.
+	Outliers *Outliers
 	// Verifier is set if forward auth names a service of the rack.
 	Verifier *api.Verifier
 }
@@ -157,18 +160,20 @@ func (rt *Route) Side(client string, tried []*targets.Target) *Route {
 }
 
 // Choose returns the target in the session cookie of a request if there is one, otherwise the least busy, or nil if all
-// were tried. cookie is a new session cookie, or "".
+// were tried. It avoids ejected copies. cookie is a new session cookie, or "".
 func (rt *Route) Choose(r *http.Request, tried []*targets.Target, secure bool) (tg *targets.Target, cookie string) {
 	if rt.sessions == nil {
-		return rt.pick(tried), ""
+		return rt.pickWorking(tried), ""
 	}
 	tg, stale := rt.session(r)
 	if tg == nil || contains(tried, tg) || tg.Standing() == peers.Gone || rt.part && !contains(rt.targets, tg) {
-		tg, stale = rt.pick(tried), true
+		tg, stale = rt.pickWorking(tried), true
 	} else if !tg.Reached() {
-		if other := rt.pick(tried); other != nil && other.Reached() {
+		if other := rt.pickWorking(tried); other != nil && other.Reached() {
 			return other, "" // the client keeps its cookie, and returns to its session when the node does
 		}
+	} else if other := rt.avoidOutlier(tg, tried, (*outliers.Detector).AdmitSession); other != tg {
+		return other, rt.cookie(r, other, secure)
 	}
 	if tg == nil || !stale {
 		return tg, ""

@@ -116,7 +116,9 @@ func (c *Compiler) Compile(spec api.RouteTable, known map[targets.ID]*targets.Ta
 		}
 		rt.Overload = overloadGate(&rs, rt, before.services[rs.Key])
 		rt.Traffic = c.Traffic.Counter(&rs)
-		rt.divide(c.Canaries.Split(rs.Canary))
+		split := c.Canaries.Split(rs.Canary)
+		rt.compareCopies(before.services[rs.Key], split)
+		rt.divide(split)
 		for _, host := range rs.Hosts {
 			t.addHost(host, rt, problem)
 		}
