@@ -15,7 +15,8 @@
 //   - A target that left the table is reported as draining until its last request, stream and upgraded connection
 //     has ended, or its drain limit has passed. At the limit, upgraded connections are closed, WebSockets with
 //     status 1001 (RFC 6455 §7.4.1). Other requests may continue until the grace period of the process ends.
-//     If requests are held for the target's successor, its upgraded connections are closed at once.
+//     If requests are held for the target's successor, its upgraded connections are closed at once. Event streams
+//     are closed whenever upgraded connections are.
 //   - A request is retried only if no byte of it was sent, or if its method is idempotent (RFC 9110 §9.2.2), and
 //     never after the first byte of the response. If a target refuses the connection, the router tries another one
 //     from the newest table, each once and within the route's timeout, and only if that route admits the client.

@@ -235,10 +235,14 @@ func (x *exchange) respond(c *targets.Conn, up *upload) (keep bool, err error) {
 	if x.r.Method == http.MethodHead || h.Status == http.StatusNoContent || h.Status == http.StatusNotModified {
 		return h.Keep, nil
 	}
-	if h.Length >= 0 {
+	switch {
+	case h.Length >= 0:
 		err = x.copyLength(c, h.Length)
-	} else {
-		err = x.copyStream(c, h.Chunked)
+	case isEventStream(h):
+		err = x.copyEvents(c, h.Chunked)
+		h.Keep = false
+	default:
+		err = x.copyStream(c, h.Chunked, x.route.Timeout)
 		h.Keep = h.Keep && h.Chunked
 	}
 	if err == nil && x.coder != nil {
@@ -326,8 +330,8 @@ func (x *exchange) copyLength(c *targets.Conn, n int64) error {
 }
 
 // copyStream copies a body of unknown length. It flushes before it waits for more, so that server-sent events are not
-// delayed.
-func (x *exchange) copyStream(c *targets.Conn, chunked bool) error {
+// delayed. idle is how long the process may be silent.
+func (x *exchange) copyStream(c *targets.Conn, chunked bool, idle time.Duration) error {
 	var body io.Reader = c.Reader
 	if chunked {
 		body = httputil.NewChunkedReader(c.Reader)
@@ -339,7 +343,7 @@ func (x *exchange) copyStream(c *targets.Conn, chunked bool) error {
 	}
 	buf := (*x.buf)[:cap(*x.buf)]
 	for {
-		_ = c.SetReadDeadline(x.deadline())
+		_ = c.SetReadDeadline(time.Now().Add(idle))
 		n, err := body.Read(buf)
 		if n > 0 {
 			if werr := x.write(buf[:n]); werr != nil {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"slipway/agent/router/sockets"
-	"slipway/agent/router/tunnels"
 	"slipway/api"
 )
 
@@ -60,13 +59,13 @@ type Target struct {
 
 	open    map[*Conn]struct{} // idle or in use
 	idle    []*Conn            // most recently used last
-	tunnels map[*tunnels.Tunnel]struct{}
+	tunnels map[Tunnel]struct{}
 }
 
 // New returns a target without requests. It wakes the receiver of settled when it has drained.
 func New(id ID, settled chan<- struct{}) *Target {
 	return &Target{ID: id, drainWake: settled, open: make(map[*Conn]struct{}),
-		tunnels: make(map[*tunnels.Tunnel]struct{})}
+		tunnels: make(map[Tunnel]struct{})}
 }
 
 // Acquire counts a request. If the target is retired, it returns false and counts nothing.
@@ -228,24 +227,30 @@ func (t *Target) dial(ctx context.Context) (*Conn, error) {
 	return c, nil
 }
 
-// AddTunnel registers an upgraded connection, so that it can be closed at the drain limit.
-func (t *Target) AddTunnel(n *tunnels.Tunnel) {
+// Tunnel is a request that does not end by itself: an upgraded connection or an event stream.
+type Tunnel interface {
+	// GoAway ends it. It may be called more than once.
+	GoAway()
+}
+
+// AddTunnel registers a tunnel, so that it can be closed at the drain limit.
+func (t *Target) AddTunnel(n Tunnel) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.tunnels[n] = struct{}{}
 }
 
 // RemoveTunnel removes a connection that AddTunnel registered.
-func (t *Target) RemoveTunnel(n *tunnels.Tunnel) {
+func (t *Target) RemoveTunnel(n Tunnel) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.tunnels, n)
 }
 
-// CloseTunnels closes every upgraded connection, with a close frame if it is a WebSocket.
+// CloseTunnels closes every tunnel, with a close frame if it is a WebSocket.
 func (t *Target) CloseTunnels() {
 	t.mu.Lock()
-	open := make([]*tunnels.Tunnel, 0, len(t.tunnels))
+	open := make([]Tunnel, 0, len(t.tunnels))
 	for n := range t.tunnels {
 		open = append(open, n)
 	}
