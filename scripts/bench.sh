@@ -27,6 +27,9 @@ part state SLIPWAY_BENCH_STATE ./server
 part raft SLIPWAY_BENCH_RAFT ./raftstore
 part paths SLIPWAY_BENCH_PATHS ./agent/router TestBenchPaths
 part overload SLIPWAY_BENCH_OVERLOAD ./agent/router TestBenchOverload
+part badcopy SLIPWAY_BENCH_BAD_COPY ./agent/router TestBenchBadCopy
+part routercpu SLIPWAY_BENCH_ROUTER_CPU ./agent/router TestBenchCPU
+part reconnects SLIPWAY_BENCH_RECONNECTS ./agent/router TestBenchReconnects
 part network SLIPWAY_BENCH_NET ./agent/network
 part wireguard SLIPWAY_BENCH_WIREGUARD ./agent/network TestBenchEncryption
 part firewall SLIPWAY_BENCH_FIREWALL ./agent/firewall

@@ -43,10 +43,7 @@ const (
 // and counters of its own. So the paths of many apps are compared with as many services that have a domain each.
 func TestBenchPaths(t *testing.T) {
 	rows := bench.To(t, "SLIPWAY_BENCH_PATHS")
-	if out, err := exec.Command("taskset", "-a", "-p", "-c", "1", strconv.Itoa(os.Getpid())).CombinedOutput(); err != nil {
-		t.Fatalf("taskset: %v: %s", err, out)
-	}
-	runtime.GOMAXPROCS(1)
+	pinClients(t)
 	target := benchTarget(t, benchBody)
 	route := routeTo(target)
 	route.Hosts = []string{benchHost(0)}
@@ -76,6 +73,14 @@ func TestBenchPaths(t *testing.T) {
 	}
 }
 
+// pinClients moves this process to the second processor.
+func pinClients(t *testing.T) {
+	if out, err := exec.Command("taskset", "-a", "-p", "-c", "1", strconv.Itoa(os.Getpid())).CombinedOutput(); err != nil {
+		t.Fatalf("taskset: %v: %s", err, out)
+	}
+	runtime.GOMAXPROCS(1)
+}
+
 // benchCase is a table, and how many of the domains it has.
 type benchCase struct {
 	name, note string
@@ -89,10 +94,16 @@ type benchCase struct {
 func measureSet(t *testing.T, cases []benchCase) (cost []float64) {
 	var routers []*measured
 	for _, c := range cases {
-		r := startBenchRouter(t, c)
+		routers = append(routers, startBenchRouter(t, c))
+	}
+	return measureInTurns(t, routers)
+}
+
+// measureInTurns is measureSet for routers that run already. It stops them.
+func measureInTurns(t *testing.T, routers []*measured) (cost []float64) {
+	for _, r := range routers {
 		defer r.stop()
 		r.burst(t, benchBurst) // opens its connections to the process
-		routers = append(routers, r)
 	}
 	var before []time.Duration
 	for _, r := range routers {
@@ -232,6 +243,22 @@ func (m *measured) cpuTime(t *testing.T) time.Duration {
 	return time.Duration(now.Nano())
 }
 
+// request asks for a random path of a domain, and reports whether that succeeded.
+func (c benchClient) request(t *testing.T, domain int) bool {
+	fmt.Fprintf(c, "GET /part%d/items/42?page=2 HTTP/1.1\r\nHost: shop.customer-%05d.test\r\nAccept: */*\r\n\r\n",
+		rand.IntN(benchPaths), domain)
+	line, err := c.in.ReadSlice('\n')
+	if string(line) != "HTTP/1.1 200 OK\r\n" {
+		t.Errorf("%q %v", line, err)
+		return false
+	}
+	for len(line) > 2 {
+		line, _ = c.in.ReadSlice('\n')
+	}
+	c.in.Discard(benchBody)
+	return true
+}
+
 // burst sends requests over all connections, and waits for their answers.
 func (m *measured) burst(t *testing.T, requests int64) {
 	var sent atomic.Int64
@@ -239,17 +266,9 @@ func (m *measured) burst(t *testing.T, requests int64) {
 	for _, c := range m.clients {
 		all.Go(func() {
 			for sent.Add(1) <= requests {
-				fmt.Fprintf(c, "GET /part%d/items/42?page=2 HTTP/1.1\r\nHost: shop.customer-%05d.test\r\nAccept: */*\r\n\r\n",
-					rand.IntN(benchPaths), rand.IntN(m.domains))
-				line, err := c.in.ReadSlice('\n')
-				if string(line) != "HTTP/1.1 200 OK\r\n" {
-					t.Errorf("%q %v", line, err)
+				if !c.request(t, rand.IntN(m.domains)) {
 					return
 				}
-				for len(line) > 2 {
-					line, _ = c.in.ReadSlice('\n')
-				}
-				c.in.Discard(benchBody)
 			}
 		})
 	}
