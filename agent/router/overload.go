@@ -23,6 +23,9 @@ func (f *proxyRequest) awaitTurn(host string) bool {
 	if f.route.Overload == nil || f.r.URL.Path == HealthPath {
 		return true
 	}
+	if f.route.Outliers.Ejected(f.target.ID.Process) { // it is idle, and only this probe can bring it back
+		return true
+	}
 	f.turn.gate = f.route.Overload
 	wait := f.turn.gate.Enter(&f.turn.ticket, f.pattern)
 	if wait == nil {
