@@ -41,6 +41,7 @@ func (r *Router) controlServer(ctx context.Context) *server {
 	mux.HandleFunc("PUT /certificates/{name}", r.handle(r.putCertificate))
 	mux.HandleFunc("DELETE /certificates/{name}", r.handle(r.deleteCertificate))
 	mux.HandleFunc("POST /calls", r.handle(func(*http.Request) (any, error) { return r.gate.Take(), nil }))
+	mux.HandleFunc("POST /requests", r.handle(r.takeRequests))
 	mux.HandleFunc("POST /peers", r.handle(r.postPeers))
 	mux.HandleFunc("POST /handover", r.handOver)
 	mux.Handle("POST "+balancers.Path, r.balancers)

@@ -74,6 +74,8 @@ func (r *Router) answer(w http.ResponseWriter, req *http.Request) {
 		f.web = rt.Web.Begin(w, req, from)
 		f.w = f.web
 	}
+	counted := rt.Metrics.ByRoute.Begin(req.Method, http1.Target(req))
+	f.pattern = counted.Pattern
 	load := rt.Metrics.InFlight
 	load.Inc()
 	defer func() {
@@ -81,6 +83,7 @@ func (r *Router) answer(w http.ResponseWriter, req *http.Request) {
 		f.releaseTarget()
 		load.Dec()
 		r.record(f, f.begun)
+		r.countByRoute(f, &counted)
 	}()
 	f.serve(host)
 }

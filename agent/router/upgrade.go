@@ -32,6 +32,7 @@ func (x *exchange) switchProtocols(c *targets.Conn, h http1.Response) error {
 	if err != nil {
 		return fmt.Errorf("take over the connection of the client: %w", err)
 	}
+	x.head = time.Since(x.begun)
 	x.status, x.wroteHeader = h.Status, true
 	x.rateCopy()
 	c.Patient()

@@ -72,9 +72,10 @@ type Log struct {
 }
 
 type line struct {
-	log  *Log
-	at   time.Time
-	text []byte
+	log    *Log
+	at     time.Time
+	text   []byte
+	stream logfmt.Stream
 }
 
 // New returns the access logs below the directory that has the logs of all processes. Without a directory, nothing is
@@ -177,9 +178,14 @@ func newID() api.ProcessID {
 }
 
 // Write queues the line of a request. It never waits.
-func (l *Log) Write(at time.Time, text []byte) {
+func (l *Log) Write(at time.Time, text []byte) { l.enqueue(line{l, at, text, logfmt.Stdout}) }
+
+// Note is Write for a line that is not in the access log's format, and so goes to standard error.
+func (l *Log) Note(at time.Time, text []byte) { l.enqueue(line{l, at, text, logfmt.Stderr}) }
+
+func (l *Log) enqueue(next line) {
 	select {
-	case l.logs.queue <- line{l, at, text}:
+	case l.logs.queue <- next:
 	default:
 		l.dropped.Add(1)
 		l.counter.Inc()
@@ -251,7 +257,7 @@ func (l *Log) write(next line) {
 		l.writer.Write(logfmt.Stderr, l.last,
 			fmt.Appendf(nil, "%d lines of the access log are missing here: the disk of the node was too slow\n", n))
 	}
-	l.writer.Write(logfmt.Stdout, next.at, append(next.text, '\n'))
+	l.writer.Write(next.stream, next.at, append(next.text, '\n'))
 }
 
 // open opens the log if it is closed. After an error, the writer drops lines and tries again by itself.

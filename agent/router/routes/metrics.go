@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"slipway/agent/router/stats"
 	"slipway/api"
 )
 
@@ -40,6 +41,7 @@ type ServiceMetrics struct {
 	Cut      prometheus.Counter
 	Errors   prometheus.Counter
 	InFlight prometheus.Gauge
+	ByRoute  stats.Service
 	// codes caches the counters by status, so that a request does not have to look them up by label.
 	codes [500]atomic.Pointer[prometheus.Counter] // index 0 is status 100
 	// statuses does the same for calls.

@@ -58,7 +58,7 @@ func (s *Set) Keep(t api.RouteTable) {
 	for i := range t.Routes {
 		h := t.Routes[i].HTTP
 		named[t.Routes[i].Key] = h != nil
-		logged[t.Routes[i].Key] = h != nil && h.Log != ""
+		logged[t.Routes[i].Key] = true // failed and slow requests are always logged
 	}
 	s.logs.Keep(logged)
 	for key := range s.known {

@@ -1,0 +1,81 @@
+package router
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"slipway/api"
+	"slipway/internal/requests"
+)
+
+// TestRequestsByRoute: without any setting, requests are counted by route, and errors are logged with their source.
+func TestRequestsByRoute(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	g := newRig(t, func(c *Config) { c.LogDir = dir })
+	rt := routeTo(backend(t, func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/checkout":
+			w.WriteHeader(http.StatusServiceUnavailable)
+		case "/wp-admin":
+			w.WriteHeader(http.StatusNotFound)
+		case "/report":
+			<-r.Context().Done()
+		}
+	}))
+	g.pause([]api.Route{rt}, api.Pause{})
+	g.get("/paused")
+	g.apply(rt)
+	for _, path := range []string{"/orders/1", "/orders/2", "/checkout?card=hidden", "/wp-admin"} {
+		g.get(path)
+	}
+	rt.Timeout = 200 * time.Millisecond
+	g.apply(rt)
+	g.get("/report")
+	g.apply(routeTo())
+	g.get("/")
+	got := map[string]uint64{}
+	eventually(t, "the counts", func() (bool, string) {
+		counts, err := g.client.TakeRequests(t.Context())
+		for _, c := range counts {
+			for result, n := range c.Results {
+				if n > 0 {
+					got[c.Route+" "+requests.Result(result).String()] += n
+				}
+			}
+		}
+		return maps.Equal(got, map[string]uint64{
+			"GET /orders/:id ok": 2, "GET /checkout app_error": 1, "(not found) client_error": 1,
+			"GET /report router_error": 1, "GET / unavailable": 1,
+		}), fmt.Sprint(got, err)
+	})
+	eventually(t, "the lines", func() (bool, string) {
+		files, err := filepath.Glob(filepath.Join(dir, "router-*", "out", "*.log"))
+		if len(files) != 1 {
+			return false, fmt.Sprint(files, err)
+		}
+		content, err := os.ReadFile(files[0])
+		text := string(content)
+		return err == nil && strings.Count(text, "request=failed") == 3 && !strings.Contains(text, "hidden") &&
+			strings.Contains(text, `"GET /checkout" status=503 by=app`) &&
+			strings.Contains(text, `"GET /report" status=504 by=router`), text
+	})
+}
+
+func TestShedAndAbandonedRequestsAreNoErrors(t *testing.T) {
+	for want, f := range map[requests.Result]*proxyRequest{
+		requests.Shed:      {admitted: true, status: http.StatusServiceUnavailable, shed: true},
+		requests.Abandoned: {admitted: true, status: statusClientGone},
+		requests.Cut:       {admitted: true, status: http.StatusOK, wroteHeader: true, broken: true},
+	} {
+		if got := f.routeResult(); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}

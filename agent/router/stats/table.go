@@ -1,0 +1,183 @@
+package stats
+
+import (
+	"bytes"
+	"cmp"
+	"hash/maphash"
+	"maps"
+	"slices"
+	"strings"
+
+	"slipway/internal/requests"
+)
+
+const (
+	// A new pattern gets a route at once while the table has fewer than routesFree, and its prefix has fewer than
+	// branchesFree branches. After that it must recur recurMin times. Until then a group counts it: "GET /blog/*".
+	routesFree   = 100
+	branchesFree = 16
+	recurMin     = 5
+	// Groups are added while the table has fewer than routesGrouped routes. It never has more than routesMax, besides
+	// requests.NotFound and requests.Other.
+	routesGrouped = 125
+	routesMax     = 150
+	// A prefix with branchesMany branches is probably followed by slugs. One more needs 1/groupShare of its group's hits.
+	branchesMany = 32
+	groupShare   = 20
+	// These count calls of Take: hits are halved every 5 minutes, and a route is removed after an hour without requests.
+	halveEvery = 20
+	idleMax    = 240
+)
+
+// route has the statistics of one pattern.
+type route struct {
+	pattern string
+	counts  requests.Counts // since the last Take
+	hits    uint64          // recent requests
+	idle    int             // calls of Take since its last request
+	removed bool
+	logged  logBudget
+}
+
+// table decides which patterns get a route of their own.
+type table struct {
+	routes map[string]*route
+	// branches has each prefix of each route, with the number of different segments that follow it.
+	branches   map[string]int
+	candidates *[1024]candidate // nil until a pattern has to wait
+	refused    bool             // a recurring pattern found the table full
+	takes      int
+}
+
+// candidate holds a majority vote among the patterns that hash to it, in which patterns that occur once cancel out.
+type candidate struct{ hash, hits uint32 }
+
+var seed = maphash.MakeSeed()
+
+// place returns the route that counts a pattern. exists is false if the app says that it has no such route.
+func (t *table) place(pattern []byte, exists bool) *route {
+	if r := t.routes[string(pattern)]; r != nil {
+		return r
+	}
+	if !exists {
+		return t.add(requests.NotFound)
+	}
+	prefix := t.knownPrefix(pattern)
+	branches := t.branches[string(prefix)]
+	group := t.group(prefix)
+	switch {
+	case len(t.routes) < routesFree && branches < branchesFree, t.promotes(pattern, branches, group):
+		return t.add(string(pattern))
+	case group != nil:
+		return group
+	case len(t.routes) < routesGrouped:
+		return t.add(string(prefix) + "/*")
+	}
+	return t.add(requests.Other)
+}
+
+// promotes records an occurrence of a pattern, and reports whether the pattern now gets a route.
+func (t *table) promotes(pattern []byte, branches int, group *route) bool {
+	hits := t.vote(pattern)
+	if hits < recurMin || branches >= branchesMany && group != nil && hits*groupShare < group.hits {
+		return false
+	}
+	t.refused = len(t.routes) >= routesMax
+	return !t.refused
+}
+
+// vote records an occurrence of a pattern, and returns a lower bound of its recent occurrences.
+func (t *table) vote(pattern []byte) uint64 {
+	if t.candidates == nil {
+		t.candidates = new([1024]candidate)
+	}
+	hash := maphash.Bytes(seed, pattern)
+	c := &t.candidates[(hash>>32)%uint64(len(t.candidates))]
+	if c.hits > 0 && c.hash != uint32(hash) {
+		c.hits--
+		return 0
+	}
+	c.hash = uint32(hash)
+	c.hits++
+	return uint64(c.hits)
+}
+
+// knownPrefix returns the longest proper prefix that a pattern shares with a route. It has at least the method.
+func (t *table) knownPrefix(pattern []byte) []byte {
+	for {
+		slash := bytes.LastIndexByte(pattern, '/')
+		if slash < 0 {
+			return pattern
+		}
+		pattern = pattern[:slash]
+		if _, known := t.branches[string(pattern)]; known {
+			return pattern
+		}
+	}
+}
+
+// group returns the route for the unlisted patterns below a prefix, or nil.
+func (t *table) group(prefix []byte) *route {
+	var buffer [patternMax + len("/*")]byte
+	return t.routes[string(append(append(buffer[:0], prefix...), "/*"...))]
+}
+
+// add returns the route of a pattern, and creates it if necessary.
+func (t *table) add(pattern string) *route {
+	if t.routes == nil {
+		t.routes = map[string]*route{}
+		t.branches = map[string]int{}
+	}
+	if t.routes[pattern] == nil {
+		t.routes[pattern] = &route{pattern: pattern}
+		t.link(pattern)
+	}
+	return t.routes[pattern]
+}
+
+// link adds a pattern and its prefixes to t.branches.
+func (t *table) link(pattern string) {
+	if _, known := t.branches[pattern]; known {
+		return
+	}
+	t.branches[pattern] = 0
+	if slash := strings.LastIndexByte(pattern, '/'); slash >= 0 {
+		t.link(pattern[:slash])
+		t.branches[pattern[:slash]]++
+	}
+}
+
+// age removes idle routes. If a pattern waits for room, it also removes the least used route, but only one: each new
+// route makes new series in the node's store.
+func (t *table) age() {
+	if t.refused {
+		least := slices.MinFunc(slices.Collect(maps.Values(t.routes)), func(a, b *route) int {
+			return cmp.Or(cmp.Compare(a.hits, b.hits), cmp.Compare(b.idle, a.idle))
+		})
+		least.removed = true
+		t.refused = false
+	}
+	clear(t.branches)
+	for pattern, r := range t.routes {
+		if r.removed = r.removed || r.idle >= idleMax; r.removed {
+			delete(t.routes, pattern)
+		} else {
+			t.link(pattern)
+		}
+	}
+	t.takes++
+	if t.takes%halveEvery == 0 {
+		t.halve()
+	}
+}
+
+func (t *table) halve() {
+	for _, r := range t.routes {
+		r.hits /= 2
+	}
+	if t.candidates != nil {
+		for i := range t.candidates {
+			t.candidates[i].hits /= 2
+		}
+	}
+}
