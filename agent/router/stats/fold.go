@@ -15,7 +15,7 @@ const (
 // so the only bytes that a visitor can put into a pattern are ASCII letters, digits and "-_.".
 func fold(b []byte, method, target string) []byte {
 	b = append(append(b, knownMethod(method)...), ' ')
-	path, _, _ := strings.Cut(target, "?")
+	path, _ := cutByte(target, '?')
 	extension := staticExtension(path)
 	limit := depthMax
 	if extension != "" { // files are grouped by their top directory and their type
@@ -26,7 +26,7 @@ func fold(b []byte, method, target string) []byte {
 	secret := false
 	for path != "" {
 		var segment string
-		segment, path, _ = strings.Cut(path, "/")
+		segment, path = cutByte(path, '/')
 		if segment == "" {
 			continue
 		}
@@ -47,6 +47,16 @@ func fold(b []byte, method, target string) []byte {
 		return append(b, '/')
 	}
 	return b
+}
+
+// cutByte is strings.Cut for one byte. On texts this short, an inlined loop is faster.
+func cutByte(s string, separator byte) (before, after string) {
+	for i := range len(s) {
+		if s[i] == separator {
+			return s[:i], s[i+1:]
+		}
+	}
+	return s, ""
 }
 
 func knownMethod(method string) string {
@@ -96,6 +106,9 @@ func isAction(segment string) bool {
 func isName(segment string) bool {
 	if len(segment) > nameMax {
 		return false
+	}
+	if isWord(segment) || isTerm(segment) {
+		return true
 	}
 	words := 0
 	start := 0
@@ -157,5 +170,7 @@ func isTerm(text string) bool {
 	case "oauth2", "auth0", "saml2", "2fa", "s3", "i18n", "k8s", "b2b", "v1alpha1", "v1beta1":
 		return true
 	}
-	return len(text) <= 3 && text[0] == 'v' && strings.Trim(text[1:], "0123456789") == ""
+	return (len(text) == 2 || len(text) == 3) && text[0] == 'v' && isDigit(text[1]) && isDigit(text[len(text)-1])
 }
+
+func isDigit(c byte) bool { return c >= '0' && c <= '9' }
