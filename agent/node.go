@@ -30,6 +30,7 @@ import (
 	"slipway/api/pb"
 	"slipway/internal/history"
 	"slipway/internal/isolation"
+	"slipway/internal/requests"
 	"slipway/runtime"
 )
 
@@ -82,6 +83,8 @@ type Options struct {
 	Attaching func()
 	// Metrics is where the node registers its metrics; nil for nowhere.
 	Metrics prometheus.Registerer
+	// RouterRequests returns what the router has counted by route since the last call; nil without a router.
+	RouterRequests func(context.Context) ([]requests.RouteCounts, error)
 	// Record are the programs of the node whose metrics are kept.
 	Record []history.Job
 	Log    *slog.Logger
@@ -136,6 +139,7 @@ type Node struct {
 	logs        *logs.Store
 	drains      *logdrains.Drains
 	history     *history.Store
+	requests    requestRecorder
 	record      func(context.Context)
 	builder     *build.Builder
 	users       *containers.Users
@@ -191,6 +195,10 @@ func OpenNode(ctx context.Context, o Options) (*Node, error) {
 	if n.history, err = history.Open(filepath.Join(o.Dir, "metrics"), o.Log); err != nil {
 		return nil, err
 	}
+	n.requests = requestRecorder{take: o.RouterRequests, node: machine.Name, log: o.Log}
+	if n.requests.store, err = history.Open(filepath.Join(o.Dir, "requests"), o.Log); err != nil {
+		return nil, err
+	}
 	n.record = func(ctx context.Context) { n.history.Record(ctx, machine.Name, o.Record) }
 	o.Build.Deny = append(o.Build.Deny, n.network.Cluster())
 	o.Build.Logger = o.Log
@@ -210,7 +218,7 @@ func OpenNode(ctx context.Context, o Options) (*Node, error) {
 		Unreached: n.network.Unreached, Attaching: o.Attaching, Leases: o.Leases, Restart: o.Restart,
 		Networks: processNetworks{n.network, n.locals, n}, Isolation: n.firewall, Logs: n.logs, Disks: disks,
 		Ingress: o.Ingress, Streams: &sessions{runtime: o.Runtime, logs: n.logs, drains: n.drains,
-			history: n.history, observer: w},
+			history: n.history, requests: n.requests.store, observer: w},
 		Names: n.setNames, Peers: n.setPeers, Drains: n.drains.Set, Collect: n.collect,
 		Privileged: o.Privileged, Users: n.users, Metrics: o.Metrics, LogBytes: n.logs.Size, Now: time.Now, Log: o.Log,
 	})
@@ -271,6 +279,10 @@ func (n *Node) Run(outer context.Context) error {
 	group.Go(func() error { return n.names.Run(ctx) })
 	group.Go(func() error { n.drains.Run(ctx); return nil })
 	group.Go(func() error { n.record(ctx); return nil })
+	group.Go(func() error {
+		n.requests.run(ctx)
+		return nil
+	})
 	if n.dnsFailover != nil {
 		group.Go(func() error { n.dnsFailover.Run(ctx); return nil })
 	}

@@ -23,6 +23,7 @@ type sessions struct {
 	logs     *logs.Store
 	drains   *logdrains.Drains
 	history  *history.Store
+	requests *history.Store // the statistics by route
 	observer *processObserver
 }
 
@@ -48,10 +49,11 @@ func (s *sessions) Serve(ctx context.Context, open *pb.Open, stream FrameStream)
 
 // serveMetrics sends the part of the node's metrics that a query selects.
 func (s *sessions) serveMetrics(open *pb.Open, stream FrameStream) error {
-	if s.history == nil {
+	store := s.storeFor(open.Query)
+	if store == nil {
 		return api.Errorf(api.CodeNotFound, "this node keeps no metrics")
 	}
-	err := s.history.Answer(open.Query, func(part []byte) error {
+	err := store.Answer(open.Query, func(part []byte) error {
 		return stream.Send(&pb.Frame{Kind: &pb.Frame_Answer{Answer: part}})
 	})
 	if err != nil {

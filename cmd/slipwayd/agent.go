@@ -180,7 +180,7 @@ func runNode(
 		UserNamespaces: hasUserNamespaces(ctx, engine.Engine, p, log),
 		Attributes:     f.edge.describe(cloud.attributes),
 		Layers:         engine.Engine, Metrics: registry, Log: log, LinkLocal: f.linkLocal, Router: routerAt(f.host, j),
-		RouterPeers: proxy.Peers,
+		RouterPeers: proxy.Peers, RouterRequests: proxy.TakeRequests,
 		WireGuard:   network.WireGuard{Addr: tunnel, Process: wireGuardProcess{p}},
 		RouterCalls: proxy.TakeCalls, RouterFailure: func() string { return daemon.Failure(p.routerLog()) },
 		Leases: guardedLeases(p, api.NodeID(m.identity.Name().ID)),
