@@ -13,7 +13,7 @@ const daily = "login deploy open logs status why deployments rollback env resour
 var topics = []struct{ title, commands string }{
 	{"Build and deploy:", "build builds deploy deployments git import init mcp pipeline previews promote proposals " +
 		"propose releases rollback schema start templates test validate workflows"},
-	{"Your app:", "apps balancers cp domains env exec logs metrics network open proxy ps resources restart run " +
+	{"Your app:", "apps balancers cp domains env exec logs metrics network open proxy ps requests resources restart run " +
 		"scale services jobs timers top volumes operations"},
 	{"Find out why:", "alerts capacity events explain recommend risks status visit what-if why why-not"},
 	{"The rack:", "addresses aws certs drains images nodes pools rack registries logins teams tokens"},

@@ -25,6 +25,7 @@ func (s CLI) All() []*cobra.Command {
 		s.gitCommand(), s.imagesCommand(), s.importCommand(), s.initCommand(), s.loginCommand(), s.logsCommand(),
 		s.metricsCommand(), s.nodesCommand(), s.poolsCommand(), s.promoteCommand(), s.proxyCommand(), s.psCommand(),
 		s.rackCommand(), s.recommendCommand(), s.registriesCommand(), s.releasesCommand(), s.resourcesCommand(),
+		s.requestsCommand(),
 		s.restartCommand(), s.risksCommand(), s.runCommand(), s.scaleCommand(), s.servicesCommand(), s.statusCommand(),
 		shell.SameAs("context use", s.switchCommand()), s.alertsCommand(), s.logoutCommand(), s.openCommand(),
 		s.whoamiCommand(), s.teamsCommand(), s.loginsCommand(), s.visitCommand(),

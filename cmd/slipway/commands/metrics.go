@@ -205,5 +205,20 @@ func draw(q api.MetricsQuery, title, unit string, points []api.MetricsPoint) str
 	}
 	graph := asciigraph.Plot(values, asciigraph.Height(graphHeight), asciigraph.LowerBound(0),
 		asciigraph.UpperBound(highest))
+	graph += "\n" + timeAxis(q, strings.IndexAny(graph, "┤┼"), len(values))
 	return strings.TrimSpace(fmt.Sprintf("%s: now %.4g, highest %.4g %s", title, last, highest, unit)) + "\n" + graph
+}
+
+// timeAxis returns the line below a graph whose values begin at the column indent. Each mark has its column's time.
+func timeAxis(q api.MetricsQuery, indent, columns int) string {
+	const every = 16
+	layout := "15:04"
+	if q.To.Sub(q.From) >= 24*time.Hour {
+		layout = "Jan 2 15:04"
+	}
+	line := strings.Repeat(" ", max(indent, 0))
+	for column := 0; column < min(columns, graphWidth); column += every {
+		line += fmt.Sprintf("%-*s", every, "└ "+q.From.Add(time.Duration(column)*q.Step).UTC().Format(layout))
+	}
+	return strings.TrimRight(line, " ") + " UTC"
 }
