@@ -19,7 +19,7 @@ func (s *Server) Lead(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	for _, run := range []func(context.Context) error{
 		s.RunFinisher, s.RunProposals, s.runClones, s.endDevelopSessions, s.endMoves, s.watchTroubles,
-		s.runRenames, s.runShared,
+		s.runRenames, s.runShared, s.watchRequests,
 	} {
 		group.Go(func() error { return run(ctx) })
 	}

@@ -126,6 +126,7 @@ func jobNodes(v *state.View, j *state.Job) (all, live []api.NodeID) {
 }
 
 // logsRequests reports whether routers log the requests for the services of a query. Any node may get some.
+// They always log failed and slow ones, but those are not worth a lasting stream to every node.
 func logsRequests(v *state.View, q api.LogQuery) bool {
 	a, ok := v.App(q.App)
 	if !ok {
@@ -134,7 +135,8 @@ func logsRequests(v *state.View, q api.LogQuery) bool {
 	release := v.TargetRelease(a)
 	for s := range v.Services(q.App) {
 		spec, ok := v.Spec(release, s.Key.Service)
-		if ok && spec.HTTP != nil && spec.HTTP.Log != "" && (q.Service == "" || q.Service == s.Key.Service) {
+		logged := ok && (spec.HTTP != nil && spec.HTTP.Log != "" || !q.Follow && spec.Resource == "" && spec.Reached())
+		if logged && (q.Service == "" || q.Service == s.Key.Service) {
 			return true
 		}
 	}

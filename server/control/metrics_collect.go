@@ -37,6 +37,8 @@ type collector struct {
 	ctx context.Context //nolint:containedctx // the engine asks for a Querier without one
 	app api.AppName     // "" is all that the caller may see
 	own bool            // the rack itself asks, about the app
+	// allApps widens a query of the rack itself to every app.
+	allApps bool
 	// hidden reports whether a query of the rack does not see a series of the app; nil if it sees all.
 	hidden func(pairs []string) bool
 
@@ -199,7 +201,7 @@ func (c *collector) needsTimes(q history.Query) bool {
 func (c *collector) visible(pairs []string) state.Spans {
 	v, app := c.server.cfg.Store.View(), api.AppName(label(pairs, "app"))
 	switch {
-	case c.app != app && (c.own || c.app != ""):
+	case c.app != app && (c.own || c.app != "") && !c.allApps:
 		return nil
 	case !c.own:
 		return c.server.spans(c.ctx, v, app)

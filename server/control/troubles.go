@@ -25,6 +25,8 @@ type troubleWatch struct {
 	// found has the troubles of the last search, by key. Records of processes are deleted, and some troubles have no
 	// time in the state, so only this knows how long they have lasted.
 	found map[string]api.Trouble
+	// failing is what watchRequests found last.
+	failing failingRoutes
 }
 
 // reset forgets everything. leader is when this server became the leader, or zero if it is not any more.
@@ -64,6 +66,7 @@ func (s *Server) Troubles(v *state.View, app api.AppName) ([]api.Trouble, error)
 	w := &s.troubleWatch
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	in.Failing = w.failing
 	if in.Leader, in.Drains, in.Memo = w.leader, w.drains, &w.memo; in.Leader.IsZero() {
 		in.Leader = in.Now // its term is just beginning
 	}

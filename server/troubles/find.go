@@ -22,6 +22,8 @@ type Input struct {
 	Panics map[string]Panics
 	// Drains is what the nodes report about the drains; see NoteDrains.
 	Drains []Drain
+	// Failing has the routes whose requests fail; see JudgeRequests.
+	Failing map[api.AppName][]FailingRoute
 	// Login is what the login provider has answered last.
 	Login LoginOutage
 	// Capped has the services that autoscaling cannot give the copies that they need.
@@ -70,6 +72,7 @@ var ofApp = []func(*search, *api.App){
 	(*search).jobs, (*search).operations,
 	(*search).drains,
 	(*search).aws,
+	(*search).failingRequests,
 	(*search).alerts,
 	(*search).channels,
 }

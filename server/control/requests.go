@@ -1,0 +1,109 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"slipway/api"
+	"slipway/internal/history"
+	"slipway/internal/panics"
+	"slipway/internal/requests"
+	"slipway/server/term"
+	"slipway/server/troubles"
+)
+
+// failingRoutes has the routes whose requests are failing, by app.
+type failingRoutes = map[api.AppName][]troubles.FailingRoute
+
+// watchRequests looks for failing routes until ctx ends. Only the leader runs it.
+func (s *Server) watchRequests(ctx context.Context) error {
+	defer s.troubleWatch.setFailing(nil)
+	var known failingRoutes
+	var lastComplete time.Time
+	for range term.Ticks(ctx, history.Every) {
+		found, complete := s.findFailingRoutes(ctx, known)
+		if complete {
+			lastComplete = s.cfg.Now()
+		} else if s.cfg.Now().Sub(lastComplete) < troubles.FailingWindow {
+			for app, routes := range known { // missing figures are no sign of recovery
+				if len(found[app]) == 0 {
+					found[app] = routes
+				}
+			}
+		}
+		known = found
+		s.troubleWatch.setFailing(known)
+	}
+	return nil
+}
+
+func (w *troubleWatch) setFailing(failing failingRoutes) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.failing = failing
+}
+
+// findFailingRoutes asks the nodes which apps have had errors, and judges the routes of only those. So a healthy rack
+// costs one query with an empty answer. complete is false if some figures were missing.
+func (s *Server) findFailingRoutes(ctx context.Context, known failingRoutes) (found failingRoutes, complete bool) {
+	found = failingRoutes{}
+	if !s.servesRequests() {
+		return found, true
+	}
+	suspects, complete, _ := s.requestSeries(ctx, fmt.Sprintf(
+		`sum by (app) (sum_over_time(%s{result=~"%s|%s"}[%s])) >= %d`,
+		requests.CountMetric, requests.AppError, requests.RouterError, troubles.FailingWindow, troubles.FailuresMin))
+	routes := make([][]troubles.FailingRoute, len(suspects))
+	answered := make([]bool, len(suspects))
+	var group errgroup.Group
+	group.SetLimit(atOnceEach)
+	for i, suspect := range suspects {
+		group.Go(func() error {
+			defer panics.Recover(ctx)
+			app := api.AppName(suspect.Labels["app"])
+			routes[i], answered[i] = s.judgeRoutes(ctx, app, known[app])
+			return nil
+		})
+	}
+	_ = group.Wait() // answered has the failures
+	for i, suspect := range suspects {
+		found[api.AppName(suspect.Labels["app"])] = routes[i]
+	}
+	return found, complete && !slices.Contains(answered, false)
+}
+
+// judgeRoutes returns an app's failing routes. If its history is too large for a query, the last minutes must do.
+func (s *Server) judgeRoutes(
+	ctx context.Context, app api.AppName, known []troubles.FailingRoute,
+) (routes []troubles.FailingRoute, complete bool) {
+	query := func(span time.Duration) string { return fmt.Sprintf("%s{app=%q}[%s]", requests.CountMetric, app, span) }
+	series, complete, err := s.requestSeries(ctx, query(troubles.RequestHistory))
+	if err != nil {
+		series, complete, _ = s.requestSeries(ctx, query(troubles.FailingWindow/2))
+	}
+	return troubles.JudgeRequests(s.cfg.Store.View(), app, series, known, s.cfg.Now()), complete
+}
+
+// servesRequests reports whether the rack has a router, and an app that was deployed.
+func (s *Server) servesRequests() bool {
+	v := s.cfg.Store.View()
+	return s.cfg.Agents != nil &&
+		slices.ContainsFunc(slices.Collect(v.Nodes()), func(n *api.Node) bool { return n.Router }) &&
+		slices.ContainsFunc(slices.Collect(v.Apps()), func(a *api.App) bool { return a.Release != "" })
+}
+
+// requestSeries answers a query about all apps from the nodes that respond. The others have troubles of their own.
+func (s *Server) requestSeries(
+	ctx context.Context, query string,
+) (series []api.MetricsSeries, complete bool, err error) {
+	c := &collector{server: s, ctx: ctx, own: true, allApps: true}
+	answer, err := s.answerQuery(ctx, c, api.MetricsQuery{Query: query, To: s.cfg.Now()})
+	if err != nil {
+		return nil, false, err
+	}
+	return answer.Series, c.missing == nil, nil
+}

@@ -1,0 +1,135 @@
+package troubles_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"slipway/api"
+	"slipway/internal/requests"
+	"slipway/server/troubles"
+)
+
+const webFails = "requests/shop/web failing"
+
+// visited is a rack whose app gets requests.
+type visited struct {
+	*rack
+	series []api.MetricsSeries
+}
+
+// results counts requests by result, and visits has those of one sample by route.
+type (
+	results map[requests.Result]float64
+	visits  map[string]results
+)
+
+// checkouts has ten checkouts, of which some fail, beside a much busier route.
+func checkouts(failed float64) visits {
+	return visits{"POST /checkout": {requests.OK: 10 - failed, requests.AppError: failed}, "GET /": {requests.OK: 5000}}
+}
+
+// serve records the same sample every 15 seconds, and judges the routes as the leader does.
+func (r *visited) serve(d time.Duration, sample visits) {
+	for range d / (15 * time.Second) {
+		r.skip(15 * time.Second)
+		for route, counts := range sample {
+			for result, n := range counts {
+				r.series = append(r.series, api.MetricsSeries{
+					Labels: map[string]string{"service": "web", "route": route, "result": result.String()},
+					Points: []api.MetricsPoint{{At: r.Now(), Value: n}},
+				})
+			}
+		}
+		for len(r.series) > 0 && r.Now().Sub(r.series[0].Points[0].At) > troubles.RequestHistory {
+			r.series = r.series[1:]
+		}
+		r.in.Failing = map[api.AppName][]troubles.FailingRoute{
+			"shop": troubles.JudgeRequests(r.State.View(), "shop", r.series, r.in.Failing["shop"], r.Now()),
+		}
+	}
+}
+
+func (r *visited) release() { r.deploy(func(*api.Release) {}) }
+
+func TestAReleaseThatBreaksARouteIsNamed(t *testing.T) {
+	r := &visited{rack: running(t)}
+	r.serve(5*time.Minute, checkouts(0))
+	r.want()
+	r.release()
+	began := r.Now().Add(15 * time.Second)
+	for _, d := range []time.Duration{45 * time.Second, 8 * time.Minute, troubles.RequestHistory} {
+		r.serve(d, checkouts(2))
+		got := r.want(webFails)[0]
+		r.says(got, "POST /checkout fails 20% since v2 (0% before)", "Roll back with: slipway rollback v1 -a shop")
+		if got.Since.Sub(began).Abs() > time.Second {
+			t.Errorf("since %s, want %s", got.Since, began)
+		}
+	}
+	r.release()
+	if advice := r.want(webFails)[0].Advice; advice != "" {
+		t.Errorf("after the next release: %s", advice)
+	}
+	r.serve(45*time.Second, checkouts(0))
+	r.want()
+}
+
+func TestAReleaseIsBlamedOnlyForWhatItChanged(t *testing.T) {
+	for name, c := range map[string]struct {
+		before visits
+		sound  time.Duration // after the release
+		blame  string
+	}{
+		"it failed before":    {before: checkouts(6)},
+		"it fails much later": {before: checkouts(0), sound: 20 * time.Minute},
+		"it got worse":        {before: checkouts(1), blame: "60% since v2 (10% before)"},
+		"it is new":           {blame: "60% since v2 (no requests before)"},
+	} {
+		r := &visited{rack: running(t)}
+		r.serve(5*time.Minute, c.before)
+		r.release()
+		r.serve(c.sound, checkouts(0))
+		r.serve(2*time.Minute, checkouts(6))
+		got := r.want(webFails)[0]
+		r.says(got, "POST /checkout fails "+c.blame)
+		if (got.Advice == "") != (c.blame == "") {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+func TestHarmlessErrorsAreNoTrouble(t *testing.T) {
+	for name, c := range map[string]struct {
+		samples int
+		results results
+	}{
+		"a scanner":      {20, results{requests.ClientError: 900}},
+		"one error":      {1, results{requests.AppError: 1}},
+		"a few errors":   {4, results{requests.AppError: 1}},
+		"a short burst":  {2, results{requests.RouterError: 500}},
+		"a low rate":     {20, results{requests.OK: 990, requests.AppError: 10}},
+		"load shedding":  {20, results{requests.OK: 100, requests.Shed: 100}},
+		"closed streams": {20, results{requests.Cut: 100, requests.Abandoned: 100}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := &visited{rack: running(t)}
+			for range c.samples {
+				r.serve(15*time.Second, visits{"GET /": c.results})
+				r.want()
+			}
+			r.serve(time.Minute, nil)
+			r.want()
+		})
+	}
+}
+
+func TestFailuresOnAQuietSiteAddUpOverRoutes(t *testing.T) {
+	r := &visited{rack: running(t)}
+	for page := range 5 {
+		r.serve(15*time.Second, visits{fmt.Sprint("GET /v", page): {requests.RouterError: 1}})
+		r.serve(time.Minute, nil)
+	}
+	r.says(r.want(webFails)[0], "100% of requests to web fail since", "the router 5")
+	r.serve(troubles.FailingWindow, nil)
+	r.want()
+}
