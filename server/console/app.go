@@ -133,6 +133,7 @@ func showApp(l *call) (*page, error) {
 	return &page{Title: string(l.app()), Tab: "app", Busy: o.Build != nil, Parts: []part{
 		{ID: "app-head", Data: o}, {ID: "building", Data: o}, {ID: "troubles", Data: o.Wrong},
 		{ID: "operations", Data: doing}, {ID: "cards", Data: o}, {ID: "services", Data: o}, {ID: "load", Data: o.Loads},
+		{ID: "requests", Data: o.Loads},
 		{ID: "recent", Side: true, Data: o}, {ID: "timers", Side: true, Data: o},
 	}}, nil
 }

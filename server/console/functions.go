@@ -15,6 +15,8 @@ import (
 	"slipway/api"
 	"slipway/api/hostname"
 	"slipway/api/plain"
+	"slipway/internal/requests"
+	"slipway/internal/requests/reports"
 )
 
 // functions returns what the templates can call.
@@ -36,6 +38,8 @@ func (c *Console) functions() template.FuncMap {
 		"url":       breakable,
 		"clock":     func(t time.Time) string { return t.UTC().Format("15:04:05.000") },
 		"took":      took,
+		"latency":   reports.Latency,
+		"errorRate": requests.Percent,
 		"after": func(from, to time.Time) string {
 			if from.IsZero() || to.IsZero() {
 				return "–"

@@ -95,6 +95,7 @@ type loads struct {
 	Late     bool
 	Rows     []loadRow
 	Problem  string
+	Requests *appRequests
 	// Sparks have the CPU of each service, for its card.
 	Sparks map[api.ServiceName]graph
 }
@@ -128,6 +129,10 @@ func (l *call) graphs(deployments []api.Deployment, numbers map[api.ReleaseID]in
 		all.Go(func() {
 			defer panics.Recover(ctx)
 			out.Sparks = l.sparks(ctx, out.From, out.To, r.Span/loadPoints)
+		})
+		all.Go(func() {
+			defer panics.Recover(ctx)
+			out.Requests = l.readRequests(ctx)
 		})
 		all.Wait()
 		out.Problem = cmp.Or(problems...)

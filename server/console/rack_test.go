@@ -22,6 +22,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/internal/requests"
 )
 
 // hostile is text of users that must stay text.
@@ -394,6 +395,9 @@ func (f *fakeRack) QueryMetrics(_ context.Context, r *pb.MetricsRequest) (*pb.Do
 	if err != nil {
 		return nil, err
 	}
+	if q.Step == 0 {
+		return pb.Doc(routeSums(q)), nil
+	}
 	size := map[bool]float64{true: 40, false: 900}[strings.Contains(q.Query, "requests_total")]
 	if strings.Contains(q.Query, "cpu") {
 		size = 0.6
@@ -453,6 +457,10 @@ func (f *fakeRack) Session(stream grpc.BidiStreamingServer[pb.Frame, pb.Frame]) 
 	q, err := pb.Unmarshal[api.LogQuery](open.GetOpen().GetQuery())
 	if err != nil {
 		return err
+	}
+	if q.Filter == requests.LinePrefix {
+		return firstError(stream.Send(&pb.Frame{Kind: &pb.Frame_Lines{Lines: pb.Marshal(f.failedRequests())}}),
+			stream.Send(&pb.Frame{Kind: &pb.Frame_Exit{Exit: &pb.Exit{}}}))
 	}
 	f.asked.Store(&q)
 	texts := []string{`GET /products/42 200 12ms`, `{"level":"info","msg":"order paid","order":"A-10293","total":4200}`,

@@ -64,6 +64,8 @@ func (t troubleRow) Link() string {
 		return app + "/why?of=" + url.QueryEscape(t.Object)
 	case api.TroubleDatabase:
 		return app + "/why?of=" + url.QueryEscape(string(api.ResourceName(t.Object).Service()))
+	case api.TroubleKind("requests"):
+		return app + "#requests"
 	case api.TroubleVariable:
 		return app + "/variables"
 	case api.TroubleBuild, api.TroubleDeployment:
