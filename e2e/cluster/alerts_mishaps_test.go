@@ -28,7 +28,10 @@ func mishaps() []story {
 			{api.TroubleBuild, (*watched).brokenBuild}, {api.TroubleDeployment, (*watched).brokenRelease},
 			{api.TroubleTimer, (*watched).brokenTimer}, {api.TroubleService, (*watched).sickService},
 			{api.TroubleJob, (*watched).brokenJob},
+		}},
+		{"visitors", 1, nil, []mishap{
 			{api.TroubleAlert, (*watched).failingRequests},
+			{api.TroubleKind("requests"), func(*watched) func() { return func() {} }}, // the same errors cause both
 		}},
 		{"outside", 1, (*watched).withCAAndProvider, []mishap{
 			{api.TroubleCertificate, (*watched).noDNSRecord}, {api.TroubleDrain, (*watched).lockedDrain},
@@ -108,7 +111,7 @@ func (r *watched) sickService() func() {
 	return func() { r.Must("restart", "web", "-a", "sick") }
 }
 
-// failingRequests passes its health check, so only the alert of its manifest finds it.
+// failingRequests passes its health check, and answers visitors with errors.
 func (r *watched) failingRequests() func() {
 	r.app("fails", "alerts:\n  errors: {errors: 50%, for: 15s}\n")
 	r.Must("env", "set", "MODE=broken", "--promote", "-a", "fails")

@@ -81,6 +81,19 @@ func handler(version string) http.Handler {
 			http.Error(w, "not today", http.StatusInternalServerError)
 		}
 	}
+	var orders atomic.Int64
+	mux.HandleFunc("/checkout", func(w http.ResponseWriter, _ *http.Request) {
+		if mode != "regressed" {
+			return
+		}
+		switch orders.Add(1) % 10 {
+		case 0, 5:
+			fmt.Println("column coupon does not exist")
+			w.WriteHeader(http.StatusInternalServerError)
+		case 1:
+			time.Sleep(2 * time.Second) // a slow query
+		}
+	})
 	mux.HandleFunc("/check", check)
 	mux.HandleFunc("/live", check)
 	mux.HandleFunc("/sick", func(http.ResponseWriter, *http.Request) { sick.Store(true) })
