@@ -35,6 +35,7 @@ const (
 	TroubleChannel     TroubleKind = "channel"  // for messages about troubles
 	TroubleLogin       TroubleKind = "login"    // its object is "provider"
 	TroubleVariable    TroubleKind = "variable" // its object is the reference to a shared value
+	TroubleRequests    TroubleKind = "requests" // its object is the service
 )
 
 // TroubleKinds returns all kinds of trouble.
@@ -44,6 +45,7 @@ func TroubleKinds() []TroubleKind {
 		TroubleVolume, TroubleBackup, TroubleArchive, TroubleCertificate, TroubleBuild, TroubleDeployment, TroubleTimer,
 		TroubleDrain, TroubleAWS, TroublePool, TroubleUpgrade, TroubleAlert, TroubleChannel, TroubleGit, TroubleJob,
 		TroubleOperation, TroubleVariable, TroubleFiles, TroublePort, TroubleConnections, TroubleLogin,
+		TroubleRequests,
 	}
 }
 

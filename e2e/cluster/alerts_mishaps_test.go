@@ -31,7 +31,7 @@ func mishaps() []story {
 		}},
 		{"visitors", 1, nil, []mishap{
 			{api.TroubleAlert, (*watched).failingRequests},
-			{api.TroubleKind("requests"), func(*watched) func() { return func() {} }}, // the same errors cause both
+			{api.TroubleRequests, func(*watched) func() { return func() {} }}, // the same errors cause both
 		}},
 		{"outside", 1, (*watched).withCAAndProvider, []mishap{
 			{api.TroubleCertificate, (*watched).noDNSRecord}, {api.TroubleDrain, (*watched).lockedDrain},

@@ -64,7 +64,7 @@ func (t troubleRow) Link() string {
 		return app + "/why?of=" + url.QueryEscape(t.Object)
 	case api.TroubleDatabase:
 		return app + "/why?of=" + url.QueryEscape(string(api.ResourceName(t.Object).Service()))
-	case api.TroubleKind("requests"):
+	case api.TroubleRequests:
 		return app + "#requests"
 	case api.TroubleVariable:
 		return app + "/variables"

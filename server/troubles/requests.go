@@ -49,7 +49,7 @@ func (s *search) requestsTrouble(a *api.App, routes []FailingRoute) api.Trouble 
 	worst := routes[0]
 	service := string(worst.service)
 	t := api.Trouble{
-		Kind: api.TroubleKind("requests"), App: a.Name, Object: service, State: "failing", Urgent: true, Since: worst.since,
+		Kind: api.TroubleRequests, App: a.Name, Object: service, State: "failing", Urgent: true, Since: worst.since,
 		Summary: s.describeFailing(worst), Cause: s.causeOfFailing(a.Name, service),
 		Next: []string{command(a.Name, "requests", service)},
 		Evidence: []string{fmt.Sprintf("%.0f of %.0f requests to %s failed; the app gave %.0f errors and the router %.0f",
