@@ -125,7 +125,7 @@ func serviceOf(t *api.Trouble) (api.ServiceName, bool) {
 	if t.Kind == api.TroubleDatabase {
 		return api.ResourceName(t.Object).Service(), true
 	}
-	return api.ServiceName(t.Object), t.Kind == api.TroubleService
+	return api.ServiceName(t.Object), t.Kind == api.TroubleService || t.Kind == api.TroubleRequests
 }
 
 // appStatus returns the status of an app as users see it.
