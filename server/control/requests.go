@@ -19,12 +19,20 @@ import (
 // failingRoutes has the routes whose requests are failing, by app.
 type failingRoutes = map[api.AppName][]troubles.FailingRoute
 
+// nodesPerTick limits the leader's work. Each search asks every node, so a larger rack searches less often.
+const nodesPerTick = 250
+
 // watchRequests looks for failing routes until ctx ends. Only the leader runs it.
 func (s *Server) watchRequests(ctx context.Context) error {
 	defer s.troubleWatch.setFailing(nil)
 	var known failingRoutes
 	var lastComplete time.Time
+	budget := 0
 	for range term.Ticks(ctx, history.Every) {
+		if budget += nodesPerTick; budget < len(slices.Collect(s.cfg.Store.View().Nodes())) {
+			continue
+		}
+		budget = 0
 		found, complete := s.findFailingRoutes(ctx, known)
 		if complete {
 			lastComplete = s.cfg.Now()
