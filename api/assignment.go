@@ -42,6 +42,9 @@ type Assignment struct {
 	Exclusive bool `json:"exclusive,omitempty"`
 	// Replicated means that it is a server of a database with standbys, whose role may change at any time.
 	Replicated bool `json:"replicated,omitempty"`
+	// TakesTurns means that the leader decides when the copy stops after it has failed its liveness check. Otherwise its
+	// node stops it at once.
+	TakesTurns bool `json:"takes_turns,omitempty"`
 	// Users is nil if its users are those of the node.
 	Users *Users `json:"users,omitempty"`
 	// Purge means that the app is deleted for good: the data of the service is deleted with the process.

@@ -94,6 +94,9 @@ func (c *Changes) moved(old, p *api.Process) {
 	if Endpoint(old) != Endpoint(p) || Fallback(old) != Fallback(p) || p.Kind == api.KindStandby && Up(old) != Up(p) {
 		mark(&c.Endpoints, p.Key())
 	}
+	if old.FailsCheck() || p.FailsCheck() { // how it fails decides whether it stays in the name
+		mark(&c.Endpoints, p.Key())
+	}
 	if Address(old) != Address(p) {
 		mark(&c.Addresses, p.Key())
 	}
