@@ -153,7 +153,7 @@ func (d *diff) request(s State, spec *api.ServiceSpec, release api.ReleaseID) *r
 		}
 	}
 	for _, p := range d.all {
-		if failedByItself(p) {
+		if p.Failed() {
 			q.failed = append(q.failed, p.Node)
 		}
 	}
@@ -163,11 +163,6 @@ func (d *diff) request(s State, spec *api.ServiceSpec, release api.ReleaseID) *r
 		q.returns = s.Returns(spec.HomeIn(d.svc.Key.App), q.volumeNode, api.KindService)
 	}
 	return q
-}
-
-// failedByItself reports whether a process ended although it should run and its node was not lost.
-func failedByItself(p *api.Process) bool {
-	return !p.Live() && p.Desired == api.DesiredRun && p.Observed.State != api.StateLost
 }
 
 // volumeNode returns the node with the named volumes of a service: the one where a copy with volumes first ran or was
@@ -210,7 +205,7 @@ func (h slotHistory) add(p *api.Process) slotHistory {
 	h.last = p
 	switch {
 	case p.Live() && p.Displaced == api.NotDisplaced:
-	case !failedByItself(p):
+	case !p.Failed():
 		h.failures = 0 // stopped on purpose, or its node was lost
 	case lasted(p) > backoffReset:
 		h.failures = 1
@@ -283,12 +278,14 @@ func (d *diff) surplus(s State, spec *api.ServiceSpec, running []*api.Process, c
 }
 
 // worth ranks copies by how much their loss would matter.
-func (d *diff) worth(p *api.Process) int {
+func (d *diff) worth(spec *api.ServiceSpec, p *api.Process) int {
 	stale := p.Created.Before(d.svc.RestartAt)
 	switch {
 	case p.Ready && !stale:
-		return 4
+		return 5
 	case p.Ready:
+		return 4
+	case p.Busy(spec):
 		return 3
 	case p.Observed.State == api.StateRunning && !stale:
 		return 2

@@ -21,7 +21,7 @@ type crowding struct {
 func (d *diff) byCrowding(s State, spec *api.ServiceSpec, copies []*api.Process) []crowding {
 	all := make([]crowding, len(copies))
 	for i, p := range copies {
-		all[i] = crowding{copy: p, worth: d.worth(p)}
+		all[i] = crowding{copy: p, worth: d.worth(spec, p)}
 	}
 	valuableFirst := func(a, b crowding) int {
 		return cmp.Or(cmp.Compare(b.worth, a.worth), cmp.Compare(a.level, b.level), cmp.Compare(a.onNode, b.onNode),

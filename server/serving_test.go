@@ -4,6 +4,7 @@ import (
 	"maps"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/datadriven"
 
@@ -57,12 +58,17 @@ func TestTheServingReleaseIsRepaired(t *testing.T) {
 
 var shopWeb = api.ServiceKey{App: "shop", Service: "web"}
 
-// playOrHarm plays a command of stepstest, or lets all copies of web that have served crash, sicken or recover.
+// playOrHarm plays a command of stepstest, or lets all copies of web that have served crash, sicken, time out on
+// their check, or recover.
 func playOrHarm(t *testing.T, r *stepstest.Rack, line string) string {
 	t.Helper()
 	change, harms := map[string]func(*api.ProcessStatus){
-		"crash":   func(o *api.ProcessStatus) { o.State, o.ExitCode, o.Finished = api.StateExited, 1, r.Now() },
-		"sicken":  func(o *api.ProcessStatus) { o.Health = api.HealthUnhealthy },
+		"crash":  func(o *api.ProcessStatus) { o.State, o.ExitCode, o.Finished = api.StateExited, 1, r.Now() },
+		"sicken": func(o *api.ProcessStatus) { o.Health = api.HealthUnhealthy },
+		"overload": func(o *api.ProcessStatus) {
+			o.Health = api.HealthUnhealthy
+			o.Probe = &api.ProbeResult{Kind: "health", Took: 4 * time.Second}
+		},
 		"recover": func(o *api.ProcessStatus) { o.Health = api.HealthHealthy },
 	}[line]
 	if !harms {

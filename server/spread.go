@@ -83,7 +83,7 @@ func maySpread(v *state.View, s *api.Service, now time.Time) bool {
 		case p.Kind != api.KindService:
 		case p.Live() && (!p.HoldsSlot() || !p.Ready || v.Silent(p) || age < spreadCalm):
 			return false
-		case state.Crashed(p) && p.Release == s.Want[0].Release && age < spreadWary:
+		case p.Failed() && p.Release == s.Want[0].Release && age < spreadWary:
 			return false
 		}
 	}

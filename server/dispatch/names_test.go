@@ -56,6 +56,14 @@ func TestNamesLeadToRunningCopiesWhileNoneIsHealthy(t *testing.T) {
 	report("p3", "10.88.0.3", api.HealthUnknown)
 	resolves("web.shop", "[10.88.0.1:0 10.88.0.2:0]")
 	resolves("resource-db.shop", "[]")
+
+	// A busy copy is preferred to one that is still starting. A database that fails its check is never named.
+	apply(state.SetReady{Ready: []api.ProcessID{"p2", "p3"}})
+	busy := api.ProcessStatus{State: api.StateRunning, Health: api.HealthUnhealthy, Probe: &api.ProbeResult{Took: time.Second}}
+	apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"p2": busy, "p3": busy}))
+	resolves("web.shop", "[10.88.0.2:0]")
+	resolves("resource-db.shop", "[]")
+
 	report("p2", "10.88.0.2", api.HealthHealthy)
 	resolves("web.shop", "[10.88.0.2:0]")
 	resolves(api.AliasKey("shop", "my_web"), "[10.88.0.2:0]")

@@ -10,6 +10,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/server/steps"
 )
 
 // sharedDocs keeps what agents receive: the current state, and the documents that are the same for every node. Its
@@ -135,9 +136,20 @@ func (d *sharedDocs) nameAll(v *state.View) {
 // endpoints returns what a node's DNS answers for a service: the addresses of its healthy processes, with their port if
 // it is known. If none is healthy, it answers those that run: some become healthy only when others have found them. A
 // database that is not healthy may not be the primary, so no client must find it. One whose node is down keeps its
-// name, so that it serves again as soon as the network does.
+// name, so that it serves again as soon as the network does. Copies that stay in the route although they fail their
+// check stay in the name too.
 func endpoints(v *state.View, k api.ServiceKey) []netip.AddrPort {
-	if out := addressesOf(v, k, state.Endpoint); len(out) > 0 {
+	spared := steps.Spared(v, k)
+	works := false // a copy is healthy, or only busy
+	out := addressesOf(v, k, func(p *api.Process) string {
+		if spared[p.ID] {
+			works = works || steps.Busy(v, p)
+			return p.Observed.Addr
+		}
+		works = works || state.Endpoint(p) != ""
+		return state.Endpoint(p)
+	})
+	if works && len(out) > 0 {
 		return out
 	}
 	return addressesOf(v, k, func(p *api.Process) string {

@@ -35,7 +35,7 @@ func (p *pass) worth(q *api.Process) int {
 		return 3
 	case q.Ready:
 		return 2
-	case q.Observed.Health == api.HealthHealthy:
+	case q.Observed.Health == api.HealthHealthy, steps.Busy(p.v, q):
 		return 1
 	}
 	return 0
@@ -73,7 +73,7 @@ func (p *pass) stays(q *api.Process) bool {
 		}
 	}
 	if successor, placed := p.v.SlotHolder(q); placed {
-		return !successor.Ready && q.Ready
+		return !successor.Ready && (q.Ready || steps.Busy(p.v, q))
 	}
 	s, ok := p.v.Service(q.Key())
 	return ok && s.Waiting != ""

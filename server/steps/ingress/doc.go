@@ -1,4 +1,6 @@
-// Package ingress decides which processes receive requests. It keeps the route table equal to the healthy processes.
+// Package ingress decides which processes receive requests. It keeps the route table equal to the healthy processes,
+// plus those that steps.Spared keeps when most copies fail their check.
+//
 // It marks a process as ready when every router has acknowledged it. It stops a process that drains only when every
 // router has drained it, or its limit has passed. While the last copy of a service is replaced, routers hold its
 // requests.

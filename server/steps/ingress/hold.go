@@ -47,6 +47,8 @@ func replaced(v *state.View, a *api.App, key api.ServiceKey) (held bool, until t
 		return false, until
 	case ok && !d.Status.Ended() && d.Previous != "": // if the new release fails, the old one comes back
 		return true, until
+	case last.FailsLiveness():
+		return false, until
 	case last.Live():
 		return last.Desired != api.DesiredRun, until
 	}

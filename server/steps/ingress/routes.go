@@ -8,6 +8,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/server/steps"
 )
 
 // routesOf returns the routes of an app, one for each service in force that routers reach, sorted by name. A service
@@ -57,7 +58,7 @@ func routeOf(v *state.View, a *api.App, s *api.Service) (api.Route, *api.Service
 		}
 		verify(v, s, &r)
 		r.Wakes = spec.Scale.Idle > 0 && !spec.Scale.Stopped && (s.Override == nil || s.Override.Count == nil)
-		r.CountRequests = r.Wakes || spec.Scale.Targets != nil && spec.Scale.Targets.Requests > 0
+		r.CountRequests = r.Wakes || spec.Scale.Targets != nil
 		for _, d := range spec.Domains {
 			r.Hosts = addHost(r.Hosts, strings.ToLower(d))
 		}
@@ -73,11 +74,12 @@ func routeOf(v *state.View, a *api.App, s *api.Service) (api.Route, *api.Service
 // addTargets adds either the stranded copies of a service to its route, or the others. No router reaches a stranded
 // copy now. But if it is the last one, it should serve again as soon as the network does.
 func addTargets(v *state.View, release api.ReleaseID, r *api.Route, stranded bool) {
+	spared := steps.Spared(v, r.Key)
 	for q := range v.LiveOf(r.Key) {
 		if q.Stranded() != stranded {
 			continue
 		}
-		if t, ok := targetOf(v, q, release, r); ok {
+		if t, ok := targetOf(v, q, release, r, spared[q.ID]); ok {
 			r.Targets = append(r.Targets, t)
 		}
 	}
@@ -91,13 +93,14 @@ func addHost(hosts []string, host string) []string {
 }
 
 // targetOf returns the address where a process receives requests or connections, if it may: it must be healthy and
-// meant to run. The port for requests is that of its own release, and 0 if it has none. Release is that of the route.
-func targetOf(v *state.View, q *api.Process, release api.ReleaseID, r *api.Route) (api.Target, bool) {
+// meant to run, or spared. The port for requests is that of its own release, and 0 if it has none. Release is that of
+// the route.
+func targetOf(v *state.View, q *api.Process, release api.ReleaseID, r *api.Route, spared bool) (api.Target, bool) {
 	o := q.Observed
 	if q.Kind != api.KindService || o.Addr == "" {
 		return api.Target{}, false
 	}
-	if !serves(q) {
+	if !serves(q) && !spared {
 		keepSessions(r, q)
 		return api.Target{}, false
 	}

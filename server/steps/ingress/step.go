@@ -165,6 +165,8 @@ func (p *pass) drain(q *api.Process) {
 	}
 	limit := q.DrainSince.Add(spec.Drain)
 	drained := !p.acks.any || p.acks.oldest >= p.v.RoutesChanged(q.App) && !p.acks.draining[q.ID]
+	// The requests of a copy that hangs would never end.
+	drained = drained || q.FailsLiveness() && p.acks.oldest >= p.v.RoutesChanged(q.App)
 	// Load balancers need time to notice a router that is left behind. Until then, its table must stay usable.
 	drained = drained && p.acks.stale >= p.v.RoutesChanged(q.App)
 	if last := limit.Add(drainSlack); !drained && p.in.Now.Before(last) {

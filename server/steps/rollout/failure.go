@@ -42,7 +42,11 @@ func (p *pass) failure(d *api.Deployment) *api.Failure {
 			}
 			continue
 		}
-		if q.Desired != api.DesiredRun || q.Observed.State == api.StateLost || q.Displaced != api.NotDisplaced {
+		if q.Live() && q.FailsLiveness() {
+			continue // it counts as a crash when it has ended
+		}
+		stopped := q.Desired != api.DesiredRun && !q.Failed()
+		if stopped || q.Observed.State == api.StateLost || q.Displaced != api.NotDisplaced {
 			continue // stopped by the rack, or its node is at fault
 		}
 		f := p.unhealthy(q, &t)
@@ -129,7 +133,7 @@ func (p *pass) unhealthy(q *api.Process, t *failureCounts) *api.Failure {
 	}
 	spec, ok := p.v.Spec(q.Release, q.Service)
 	heard, judged := p.judged(q)
-	if !ok || !judged {
+	if !ok || !judged || p.sharesOverload(q) {
 		return nil
 	}
 	if o.Health == api.HealthUnhealthy {

@@ -6,16 +6,16 @@ import (
 	"slipway/api"
 )
 
-// oldCopies returns what is wanted of the releases that a service leaves, at most needed copies in all. Ready copies
+// oldCopies returns what is wanted of the releases that a service leaves, at most needed copies in all. Working copies
 // come first. The serving release gets the rest, so the scheduler replaces its crashed copies, keeps those that fail
 // a health check, and follows its scale until successors are ready.
 func (p *pass) oldCopies(svc *api.Service, release api.ReleaseID, t tally, b bounds, needed int) []api.Want {
 	old := slices.Clone(t.others)
 	for i, w := range old {
-		old[i].Count = min(w.Count, needed, t.readyOf[w.Release])
+		old[i].Count = min(w.Count, needed, t.workingOf[w.Release])
 		needed -= old[i].Count
 	}
-	needed -= t.staleReady
+	needed -= t.staleWorking
 	if i, spec := p.serving(svc, release, t); spec != nil && needed > 0 && !p.displacesUnready(svc, release, t, b) {
 		limit := t.others[i].Count
 		if !t.unplaced() { // otherwise the old release would take back the room that it has just made
@@ -61,7 +61,7 @@ func (p *pass) hasServed(svc *api.Service, release api.ReleaseID) bool {
 // displacesUnready reports whether old copies that are not ready must make room. Without this, a broken release could
 // block the deployment that fixes it.
 func (p *pass) displacesUnready(svc *api.Service, release api.ReleaseID, t tally, b bounds) bool {
-	downAtStart := t.wanted == 0 && len(t.readyOf) == 0
+	downAtStart := t.wanted == 0 && len(t.workingOf) == 0
 	return b.surge == 0 && downAtStart || p.claimsRoom(svc, release, t)
 }
 

@@ -20,8 +20,10 @@ type tally struct {
 	leaving      int            // those that drain or stop
 	stale        []*api.Process // running copies of the release that must be replaced, see pass.stale
 	others       []api.Want     // what Want has of other releases, the most ready first
-	readyOf      map[api.ReleaseID]int
-	staleReady   int
+
+	workingOf    map[api.ReleaseID]int // copies that are worth keeping
+	staleWorking int
+	mayHang      bool // a busy copy is to be replaced by a deployment or a restart
 	singleton    bool // one of the old copies is a singleton
 	unsure       bool // a copy is on an impaired node
 }
@@ -55,7 +57,7 @@ func (p *pass) isSingleton(release api.ReleaseID, service api.ServiceName) bool 
 }
 
 func (p *pass) tally(svc *api.Service, release api.ReleaseID) (t tally) {
-	t.readyOf = map[api.ReleaseID]int{}
+	t.workingOf = map[api.ReleaseID]int{}
 	spec, _ := p.v.Spec(release, svc.Key.Service)
 	for q := range p.v.LiveOf(svc.Key) {
 		if q.Kind != api.KindService || p.side.hides(q.Service, q.Release) {
@@ -66,8 +68,9 @@ func (p *pass) tally(svc *api.Service, release api.ReleaseID) (t tally) {
 			continue // it has no slot, see package displace
 		}
 		t.unsure = t.unsure || q.HoldsSlot() && p.impaired[q.Node] != ""
-		if q.Ready {
-			t.readyOf[q.Release]++
+		if p.worthKeeping(q) {
+			t.workingOf[q.Release]++
+			t.mayHang = t.mayHang || !q.Ready && (q.Release != release || q.Created.Before(svc.RestartAt))
 		}
 		running, stale := q.Desired == api.DesiredRun, p.stale(svc, spec, q) != ""
 		if !running && (stale || q.Release != release) {
@@ -82,8 +85,8 @@ func (p *pass) tally(svc *api.Service, release api.ReleaseID) (t tally) {
 			t.old++
 			if running {
 				t.stale = append(t.stale, q)
-				if q.Ready {
-					t.staleReady++
+				if p.worthKeeping(q) {
+					t.staleWorking++
 				}
 			}
 		case running:
@@ -103,17 +106,11 @@ func (p *pass) tally(svc *api.Service, release api.ReleaseID) (t tally) {
 		}
 	}
 	slices.SortStableFunc(t.others, func(a, b api.Want) int {
-		return cmp.Compare(t.readyOf[b.Release], t.readyOf[a.Release])
+		return cmp.Compare(t.workingOf[b.Release], t.workingOf[a.Release])
 	})
 	// Copies are stopped from the end of the list: first those that are not ready, then the oldest.
 	slices.SortStableFunc(t.stale, func(a, b *api.Process) int {
-		if a.Ready != b.Ready {
-			if a.Ready {
-				return -1
-			}
-			return 1
-		}
-		return cmp.Or(b.Created.Compare(a.Created), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(cmp.Compare(p.worth(b), p.worth(a)), b.Created.Compare(a.Created), cmp.Compare(a.ID, b.ID))
 	})
 	return t
 }
@@ -161,7 +158,7 @@ func (p *pass) want(svc *api.Service, release api.ReleaseID) ([]api.Want, bool) 
 	wantOld -= total(old)
 	// An old copy that is about to start counts towards the maximum too.
 	wantNew, _ := b.next(t.fresh, t.ready, max(t.old-t.leaving, total(old)), t.leaving)
-	keep := min(wantOld, t.staleReady)
+	keep := min(wantOld, t.staleWorking)
 	for _, q := range t.stale[keep:] {
 		p.cmds = append(p.cmds, state.StopProcess{Process: q.ID, Reason: p.stale(svc, spec, q)})
 	}
@@ -190,6 +187,8 @@ func (p *pass) allowedMissing(svc *api.Service, release api.ReleaseID, t tally, 
 		return b.missing
 	case !p.claimsRoom(svc, release, t):
 		return 0
+	case t.mayHang && b.missing == 0: // or it would block its own repair
+		return 1
 	case len(t.others) == 0 || t.proved():
 		return b.missing
 	}
