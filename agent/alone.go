@@ -18,7 +18,12 @@ func (f *loopState) consult() {
 		return
 	}
 	f.consulted = true
-	if f.answered == nil {
+	f.askLeader()
+}
+
+// askLeader repeats the status, unless an earlier question is still open.
+func (f *loopState) askLeader() {
+	if f.ask != nil && f.answered == nil {
 		f.local.Unanswered = f.now()
 		f.answered = f.ask(f.id, f.local.report())
 	}
@@ -27,6 +32,7 @@ func (f *loopState) consult() {
 // recordAnswer records that the leader has answered.
 func (f *loopState) recordAnswer() {
 	f.answered = nil
+	f.turn = f.turn.answered(f.now())
 	f.local.Unanswered = time.Time{}
 }
 
@@ -55,6 +61,7 @@ func (f *loopState) recordRestart(err error) {
 	}
 	f.local = Restarted(f.local, f.now())
 	f.consulted = false
+	f.turn = turn{}
 	if f.local.Revived && f.revived != nil {
 		f.revived(f.id)
 	}

@@ -149,6 +149,7 @@ type loopState struct {
 	answered    <-chan struct{} // from ask; nil unless a question is open
 	consulted   bool            // the leader was asked about the present failure
 	lastExit    time.Time       // of the container before a restart; the engine may repeat that event
+	turn        turn
 	leaseAsked  bool
 	signalNoted bool // the lease guard knows the stop signal
 }
@@ -166,6 +167,7 @@ func (s *supervisor) run(ctx context.Context, a *api.Assignment, l Local) (parke
 	defer timer.Stop()
 	for {
 		f.readLease(ctx)
+		turnAt := f.awaitTurn()
 		f.consult()
 		act, next, wake := Next(f.want, f.local, s.now())
 		f.watch(ctx)
@@ -175,6 +177,9 @@ func (s *supervisor) run(ctx context.Context, a *api.Assignment, l Local) (parke
 			return act == ActPark
 		}
 		f.begin(ctx, act)
+		if !turnAt.IsZero() {
+			wake = earlier(wake, turnAt)
+		}
 		if !wake.IsZero() {
 			timer.Reset(max(0, wake.Sub(s.now())))
 		}

@@ -153,6 +153,7 @@ func (f *loopState) recordHealth(ctx context.Context, found HealthStatus) {
 	if l.Exit != nil || !l.Task {
 		return
 	}
+	f.turn, found = f.turn.withHealth(f.want, *l, found, f.now())
 	if l.Status.Health != found.Health {
 		f.note("health: " + string(found.Health))
 	}

@@ -24,6 +24,7 @@ import (
 	"slipway/server/steps/rollout"
 	"slipway/server/steps/rotation"
 	"slipway/server/steps/timers"
+	"slipway/server/steps/turns"
 	"slipway/server/steps/updates"
 )
 
@@ -35,7 +36,7 @@ type step func(*state.View, state.Changes, steps.Input) ([]state.Command, time.T
 func (d *Decider) allSteps() []step {
 	return []step{d.conditions.Step, d.moveCanaries, drain.Step, drain.Volumes, builds.Step, rollout.Step, timers.Step,
 		backups.Step, backups.Volumes, operations.Step, updates.Step,
-		ingress.Step, edge.Float, d.schedule, d.runJobs, d.displace, d.spread,
+		turns.Step, ingress.Step, edge.Float, d.schedule, d.runJobs, d.displace, d.spread,
 		rotation.Step, reap.Expire, reap.Step, reap.Purge, reap.PurgeGenerations}
 }
 

@@ -30,7 +30,7 @@ const (
 // The kinds of check.
 const (
 	KindHealth   = "health"
-	KindLiveness = "liveness"
+	KindLiveness = api.ProbeLiveness
 	KindStartup  = "startup"
 )
 
@@ -47,9 +47,10 @@ type Status struct {
 // concurrent use.
 type Tracker struct {
 	spec     *api.ServiceSpec
-	started  time.Time // start time of the process
-	up       bool      // the startup check has passed, or there is none
-	status   Status
+	started  time.Time        // start time of the process
+	up       bool             // the startup check has passed, or there is none
+	status   Status           // without the liveness check
+	dead     *api.ProbeResult // the liveness probe that reached the threshold; nil once the check passes again
 	failures map[string]int
 	passes   map[string]int
 	failing  map[string]time.Time // when the failures began that count
@@ -88,7 +89,7 @@ func (m *Tracker) Step(r api.ProbeResult) Status {
 	m.last[r.Kind] = r
 	if r.Error == "" {
 		m.passed(r.Kind)
-		return m.status
+		return m.current()
 	}
 	m.passes[r.Kind] = 0
 	if m.failures[r.Kind]++; m.failures[r.Kind] == 1 {
@@ -96,13 +97,27 @@ func (m *Tracker) Step(r api.ProbeResult) Status {
 	}
 	r.Failures = m.failures[r.Kind]
 	m.failed(r)
-	return m.status
+	return m.current()
+}
+
+// current returns the status. A failed liveness check matters more than the other checks.
+func (m *Tracker) current() Status {
+	if m.dead == nil {
+		return m.status
+	}
+	return Status{Health: m.status.Health, Probe: m.dead, StopReason: stopReason(m.dead)}
+}
+
+func stopReason(r *api.ProbeResult) string {
+	return fmt.Sprintf("%s check failed %d times: %s: %s", r.Kind, r.Failures, r.Target, r.Error)
 }
 
 func (m *Tracker) passed(kind string) {
 	m.failures[kind] = 0
 	m.passes[kind]++
 	switch kind {
+	case KindLiveness:
+		m.dead = nil
 	case KindStartup:
 		if m.passes[kind] >= max(1, m.spec.Startup.SuccessThreshold) {
 			m.up = true
@@ -142,9 +157,11 @@ func (m *Tracker) failed(r api.ProbeResult) {
 			m.failures[r.Kind] = 0
 			return
 		}
-		if spent {
+		if spent && r.Kind == KindLiveness {
+			m.dead = cmp.Or(m.dead, &r)
+		} else if spent {
 			m.status.Probe = &r
-			m.status.StopReason = fmt.Sprintf("%s check failed %d times: %s: %s", r.Kind, r.Failures, r.Target, r.Error)
+			m.status.StopReason = stopReason(&r)
 		}
 	}
 }

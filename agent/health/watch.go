@@ -29,7 +29,7 @@ func Watch(
 	if !Checked(spec) && !spec.ProvedByCommand() && sleep(ctx, time.Until(started.Add(unproved(spec)))) {
 		w.mu.Lock()
 		w.tracker.status.Health = api.HealthHealthy
-		w.tell(w.tracker.status)
+		w.tell(w.tracker.current())
 		w.mu.Unlock()
 	}
 	wg.Wait()

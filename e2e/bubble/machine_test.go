@@ -46,6 +46,7 @@ type machine struct {
 	line     line
 	mounts   sync.Map // of each container that was created, by the ID of its process
 	sick     sync.Map // has the IDs of the processes that fail their health check for now
+	hung     sync.Map // has the IDs of the processes whose checks time out for now
 	// leaderless means that no leader can take the processes out of the routes before they are stopped.
 	leaderless atomic.Bool
 }
@@ -271,7 +272,7 @@ func (o observer) Watch(ctx context.Context, a *api.Assignment, _ string, starte
 	if isolated(a) {
 		b.mode = "crash" // it refuses connections
 	}
-	last := api.HealthUnknown
+	last, lastReason := api.HealthUnknown, ""
 	for n := 0; ctx.Err() == nil; n++ {
 		r := api.ProbeResult{Kind: health.KindHealth, Target: "GET /", At: time.Now(), Error: b.answer(time.Since(started))}
 		if _, sick := o.m.sick.Load(a.Process); sick {
@@ -280,8 +281,15 @@ func (o observer) Watch(ctx context.Context, a *api.Assignment, _ string, starte
 		if a.Spec.Startup != nil && last != api.HealthHealthy {
 			h.Step(api.ProbeResult{Kind: health.KindStartup, At: r.At, Error: r.Error})
 		}
-		if v := h.Step(r); v.Health != last {
-			last = v.Health
+		if _, hangs := o.m.hung.Load(a.Process); hangs {
+			r.Error, r.Took = "no answer within 5s", 5*time.Second
+		}
+		if liveness := r; a.Spec.Liveness != nil {
+			liveness.Kind = health.KindLiveness
+			h.Step(liveness)
+		}
+		if v := h.Step(r); v.Health != last || v.StopReason != lastReason {
+			last, lastReason = v.Health, v.StopReason
 			report(agent.HealthStatus{Health: v.Health, Probe: v.Probe, StopReason: v.StopReason})
 		}
 		select {

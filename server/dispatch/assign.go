@@ -12,6 +12,7 @@ import (
 	"slipway/manifest/links"
 	"slipway/raftstore/state"
 	"slipway/server/steps"
+	"slipway/server/steps/turns"
 )
 
 // secrets decrypts what the state keeps encrypted.
@@ -121,6 +122,7 @@ func (o *origin) addSpec(a *api.Assignment) (err error) {
 		return err
 	}
 	a.Portless = p.Kind == api.KindService && steps.Portless(o.release)
+	a.TakesTurns = p.Kind == api.KindService && turns.Applies(spec)
 	a.Spec.Singleton = spec.Singleton || spec.WritesSharedVolume() && alone(v, o.app, p)
 	a.Spec.Health.Host = cmp.Or(a.Spec.Health.Host, ownName(v, p.App, spec))
 	if service, ok := v.Service(p.Key()); ok && p.Kind == api.KindService {
