@@ -14,6 +14,7 @@ part volumes SLIPWAY_BENCH_VOLUMES ./e2e/cluster TestBenchVolumes
 part image SLIPWAY_BENCH_IMAGE ./e2e/cluster TestBenchImage
 part floating SLIPWAY_BENCH_FLOATING ./e2e/cluster TestBenchFloating
 part scale SLIPWAY_BENCH_SCALE ./e2e/rack TestBenchScale
+part surge SLIPWAY_BENCH_SURGE ./e2e/rack TestBenchSurge
 part source SLIPWAY_BENCH_SOURCE ./e2e/rack TestBenchSource
 part develop SLIPWAY_BENCH_DEVELOP ./e2e/rack TestBenchDevelop
 part users SLIPWAY_BENCH_USERS ./runtime/containerd

@@ -121,7 +121,7 @@ func (s *Server) loops() []leaderLoop {
 		with(certificates.RotateTickets, certificates.TicketConfig{Store: store, Secrets: secrets, Now: time.Now, Log: log}),
 		with(autoscale.Run, autoscale.Config{Store: store, Loads: s.dispatch.Loads, Requests: s.dispatch.Requests,
 			Traffic: s.dispatch.Traffic, Held: s.dispatch.Held(), Value: s.control.MetricValue, Now: time.Now, Log: log,
-			Capped: s.control.NoteCapped}),
+			Shed: s.dispatch.Shed, Capped: s.control.NoteCapped}),
 	}
 	if !s.cfg.NoArchives {
 		all = append(all, s.archives.Run)

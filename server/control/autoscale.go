@@ -107,7 +107,7 @@ func (s *Server) usedByCopies(v *state.View, key api.ServiceKey) (sum api.Load, 
 		loads = s.cfg.Loads()
 	}
 	for p := range v.LiveOf(key) {
-		if p.Kind != api.KindService || !p.Ready {
+		if p.Kind != api.KindService || !p.Ready && !p.FailsCheck() {
 			continue
 		}
 		one, measured := loads[p.ID]

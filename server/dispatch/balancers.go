@@ -13,6 +13,7 @@ func (s *Server) recordRouter(node api.NodeID, r *api.RouterStatus) {
 	keepReport(s.balancers, node, r.Balancers)
 	keepReport(s.canaries, node, r.Canaries)
 	s.recordRequestsLocked(node, r.Services)
+	s.recordShedLocked(node, r.Services)
 }
 
 // keepReport replaces what a node has reported. Most nodes report nothing, and need no entry.

@@ -74,6 +74,7 @@ type Server struct {
 	balancers map[api.NodeID][]api.BalancerStatus
 	canaries  map[api.NodeID][]api.CanaryCount
 	requests  map[api.NodeID]nodeRequests
+	shed      map[api.NodeID]map[api.ServiceKey]shedSample
 	traffic   map[api.NodeID][]api.ServiceRequests
 	held      chan struct{}
 	doubts    chan struct{}
@@ -92,6 +93,7 @@ func New(cfg Config) *Server {
 		cfg: cfg, beats: map[api.NodeID]time.Time{}, sessions: map[api.NodeID]*session{},
 		tunnels: map[string]*Tunnel{}, loads: map[api.NodeID]nodeLoad{},
 		balancers: map[api.NodeID][]api.BalancerStatus{}, canaries: map[api.NodeID][]api.CanaryCount{},
+		shed:     map[api.NodeID]map[api.ServiceKey]shedSample{},
 		requests: map[api.NodeID]nodeRequests{}, pushed: make(chan upcoming, upcomingMax),
 		traffic: map[api.NodeID][]api.ServiceRequests{}, held: make(chan struct{}, 1), doubts: make(chan struct{}, 1),
 	}

@@ -19,6 +19,8 @@ type nodeRequests struct {
 	rates  map[api.ServiceKey]float64
 	// changed is when a report last had other counts than the one before it.
 	changed time.Time
+	// partial is true if rates are missing, because this is the router's first report or it has restarted.
+	partial bool
 }
 
 // sameCounts reports whether two reports have counted the same requests.
@@ -55,13 +57,15 @@ func (s *Server) recordRequestsLocked(node api.NodeID, list []api.ServiceRequest
 		next.counts[r.Key] = r.Requests
 		if was, known := before.counts[r.Key]; known && took > 0 && r.Requests >= was { // else the router has begun anew
 			next.rates[r.Key] = float64(r.Requests-was) / took.Minutes()
+		} else if known || before.at.IsZero() {
+			next.partial = true
 		}
 	}
 	s.requests[node] = next
 }
 
 // Requests returns how many requests a minute the routers count, for the services that scale by them. known is false if
-// a router has not reported lately: its part is missing then.
+// a router has not reported lately, or only once: its part is missing then.
 func (s *Server) Requests() (rates map[api.ServiceKey]float64, known bool) {
 	v := s.cfg.Store.View()
 	s.mu.Lock()
@@ -77,6 +81,7 @@ func (s *Server) Requests() (rates map[api.ServiceKey]float64, known bool) {
 			known = false
 			continue
 		}
+		known = known && !r.partial
 		for key, rate := range r.rates {
 			rates[key] += rate
 		}

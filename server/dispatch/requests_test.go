@@ -27,10 +27,10 @@ func TestRateOfRequests(t *testing.T) {
 		known  bool
 	}{
 		{0, 100, -1, 0, false},
-		{10 * time.Second, 120, 500, 120, true},      // the first report of a router says nothing about its rate
+		{10 * time.Second, 120, 500, 120, false},     // the first report of a router says nothing about its rate
 		{10 * time.Second, 150, 510, 180 + 60, true}, // 30 and 10 in ten seconds
 		{5 * time.Second, 151, 511, 180 + 60, true},  // too soon for a new rate
-		{5 * time.Second, 3, 520, 60, true},          // the first router has started anew
+		{5 * time.Second, 3, 520, 60, false},         // the first router has started anew
 		{10 * time.Second, 3, -1, 60, true},          // no requests there; the other rate is still fresh
 		{20 * time.Second, 3, -1, 0, false},          // the other router is silent
 		{10 * time.Second, 13, 520, 60, true},        // and back, with nothing new

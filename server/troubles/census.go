@@ -22,6 +22,8 @@ const (
 // census is what troubles need to know about the processes of a service. It does not depend on the time.
 type census struct {
 	ready, live int // copies
+	// unwell counts the copies that were ready and are not any more, and busy those of them whose checks time out.
+	unwell, busy int
 	// starting is the oldest copy that was never ready, and sick the oldest that was and is not any more.
 	starting, sick *api.Process
 	leaving        time.Time    // when a live copy was last taken out of service
@@ -83,11 +85,14 @@ func count(v *state.View, k api.ServiceKey) (c census) {
 		case p.Live() && p.Stranded(): // see noteStranded
 		case p.Kind == api.KindService && p.Live():
 			c.addLive(p)
+			if steps.Busy(v, p) {
+				c.busy++
+			}
 		case p.Kind == api.KindService:
 			if c.last == nil || ended(p).After(ended(c.last)) {
 				c.last = p
 			}
-			if hasCrashed(p) && !isDone(v, p) {
+			if p.Failed() && !isDone(v, p) {
 				crashed = append(crashed, p)
 			}
 		case p.Run == nil, v.LastAttempt(p) != p:
@@ -119,6 +124,7 @@ func (c *census) addLive(p *api.Process) {
 	case p.ReadyAt.IsZero():
 		c.starting = older(c.starting, p)
 	default:
+		c.unwell++
 		c.sick = older(c.sick, p)
 	}
 }
@@ -147,11 +153,6 @@ func older(a, b *api.Process) *api.Process {
 
 // ended returns when a process ended. The clock of its node may be behind.
 func ended(p *api.Process) time.Time { return latest(p.Observed.Finished, p.Created) }
-
-// hasCrashed reports whether a copy ended although it should run and its node was not lost.
-func hasCrashed(p *api.Process) bool {
-	return !p.Live() && p.Desired == api.DesiredRun && p.Observed.State != api.StateLost
-}
 
 // isDone reports whether a copy has ended because it had done its work.
 func isDone(v *state.View, p *api.Process) bool {

@@ -92,6 +92,9 @@ func (s *search) serviceTrouble(a *api.App, spec *api.ServiceSpec) (t api.Troubl
 		found = s.outOfReach(&t, x) || s.capped(&t, x)
 		return t, found
 	}
+	if l == nil && x.sick != nil && s.tooBusy(&t, x) {
+		return t, true
+	}
 	late := s.awaitedRouter(x)
 	switch {
 	case x.ready == 0 && late == nil:
@@ -175,7 +178,7 @@ func (s *search) missing(x *service) (since time.Time, evidence []string, missin
 
 // broke reports whether the last thing that happened to the copies is that one crashed or was lost.
 func (x *service) broke() bool {
-	return x.last != nil && x.last.Desired == api.DesiredRun && !x.leaving.After(ended(x.last))
+	return x.last != nil && (x.last.Desired == api.DesiredRun || x.last.Failed()) && !x.leaving.After(ended(x.last))
 }
 
 // awaitsSuccessor reports whether the rack has stopped the last copy to replace it, and no new copy is ready yet. A

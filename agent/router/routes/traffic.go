@@ -14,7 +14,7 @@ import (
 // reportEvery is how often new counts are reported.
 const reportEvery = 5 * time.Second
 
-// Traffic has the counts of all such services. The zero value is ready to use.
+// Traffic has the counts of all services. The zero value is ready to use.
 type Traffic struct {
 	mu     sync.Mutex
 	counts map[api.ServiceKey]*TrafficCounter
@@ -26,6 +26,8 @@ type TrafficCounter struct {
 	open     atomic.Int64
 	lookups  atomic.Uint64 // of its name, by processes
 	shed     atomic.Uint64
+	// wanted is the route's CountRequests. Other services are reported only once they have shed a request.
+	wanted bool // guarded by Traffic.mu
 }
 
 // Begin counts a request that has arrived.
@@ -50,12 +52,8 @@ func (c *TrafficCounter) End() {
 	}
 }
 
-// Counter returns the counter of a route, or nil if its requests need not be counted. It continues to count where an
-// earlier table ended.
+// Counter returns the counter of a route. It continues to count where an earlier table ended.
 func (s *Traffic) Counter(r *api.Route) *TrafficCounter {
-	if !r.CountRequests {
-		return nil
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := s.counts[r.Key]
@@ -66,6 +64,7 @@ func (s *Traffic) Counter(r *api.Route) *TrafficCounter {
 		}
 		s.counts[r.Key] = c
 	}
+	c.wanted = r.CountRequests
 	return c
 }
 
@@ -74,17 +73,18 @@ func (s *Traffic) Lookup(key api.ServiceKey) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := s.counts[key]
-	if c != nil {
-		c.lookups.Add(1)
+	if c == nil || !c.wanted {
+		return false
 	}
-	return c != nil
+	c.lookups.Add(1)
+	return true
 }
 
-// Keep forgets the counts of services that a table does not count.
+// Keep forgets the counts of services that a table does not have.
 func (s *Traffic) Keep(t api.RouteTable) {
 	named := map[api.ServiceKey]bool{}
 	for i := range t.Routes {
-		named[t.Routes[i].Key] = t.Routes[i].CountRequests
+		named[t.Routes[i].Key] = true
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,6 +100,9 @@ func (s *Traffic) Status(held func(api.ServiceKey) int) (out []api.ServiceReques
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for key, c := range s.counts {
+		if !c.wanted && c.shed.Load() == 0 {
+			continue
+		}
 		out = append(out, api.ServiceRequests{
 			Key: key, Requests: c.requests.Load(), Open: int(c.open.Load()), Held: held(key), Lookups: c.lookups.Load(),
 			Shed: c.shed.Load(),
@@ -109,12 +112,15 @@ func (s *Traffic) Status(held func(api.ServiceKey) int) (out []api.ServiceReques
 	return out
 }
 
-// Total returns how many requests were counted.
+// Total returns a number that changes whenever there is something new to report.
 func (s *Traffic) Total() (total uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, c := range s.counts {
-		total += c.requests.Load() + c.lookups.Load()
+		total += c.shed.Load()
+		if c.wanted {
+			total += c.requests.Load() + c.lookups.Load()
+		}
 	}
 	return total
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // TestCounts: the counts survive a new table, and are reported only while there are new ones. A service that need not be
-// counted has no counter.
+// counted is reported only when it sheds.
 func TestCounts(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		var s Traffic
@@ -31,6 +31,12 @@ func TestCounts(t *testing.T) {
 		held := func(api.ServiceKey) int { return 3 }
 		if got := s.Status(held); reports != 2 || !slices.Equal(got, []api.ServiceRequests{{Key: web.Key, Requests: 2, Open: 1, Held: 3}}) {
 			t.Errorf("%d reports, %+v", reports, got)
+		}
+		s.Counter(&other).Shed()
+		time.Sleep(reportEvery) // virtual time
+		synctest.Wait()
+		if got := s.Status(held); reports != 3 || len(got) != 2 || got[0].Shed != 1 || got[0].Requests != 2 {
+			t.Errorf("after a shed request: %d reports, %+v", reports, got)
 		}
 		if s.Keep(api.RouteTable{}); len(s.Status(held)) > 0 {
 			t.Errorf("a removed route has counts: %+v", s.Status(held))

@@ -44,6 +44,10 @@ func main() {
 		eat()
 	}
 	server := &http.Server{Addr: ":" + port, Handler: handler(version)}
+	if os.Getenv("MODE") == "limited" {
+		time.Sleep(limitedBoot)
+		server.Handler = limited(server.Handler)
+	}
 	go func() {
 		<-ctx.Done()
 		grace, cancel := context.WithTimeout(context.Background(), 5*time.Second)

@@ -22,6 +22,8 @@ type Config struct {
 	Requests func() (map[api.ServiceKey]float64, bool)
 	// Traffic returns what routers count of these services, and of those that may have no copy.
 	Traffic func() map[api.ServiceKey]api.ServiceRequests
+	// Shed returns the share of requests that routers are shedding, for each overloaded service.
+	Shed func() map[api.ServiceKey]float64
 	// Held receives a value when requests wait for a copy.
 	Held <-chan struct{}
 	// Capped is told after each round which services need more copies than they may have.
@@ -53,6 +55,7 @@ func Run(ctx context.Context, cfg Config) error {
 			for _, c := range known.Step(cfg.Store.View(), measure) {
 				cfg.set(ctx, c)
 			}
+			known.NoteShed(cfg.Now(), cfg.Shed())
 			cfg.Capped(known.Capped(cfg.Now()))
 		}
 	}
@@ -78,7 +81,7 @@ func (c Config) wake(ctx context.Context) {
 
 // measure returns what is known of the load of all services.
 func (c Config) measure(queries *answers) *step.Measured {
-	m := &step.Measured{At: c.Now(), Loads: c.Loads(), Traffic: c.Traffic()}
+	m := &step.Measured{At: c.Now(), Loads: c.Loads(), Traffic: c.Traffic(), Shed: c.Shed()}
 	m.Rates, m.Routers = c.Requests()
 	m.Query = func(app api.AppName, q api.ScaleQuery) step.Metric { return queries.metric(app, q, m.At) }
 	return m

@@ -8,7 +8,7 @@ import (
 	"slipway/server/steps"
 )
 
-// warm is how long a copy must have been ready before its load counts. By then it was measured for a whole interval,
+// warm is how long after a copy first became ready its load counts. By then it was measured for a whole interval,
 // and the work of its start is over.
 const warm = 2 * Interval
 
@@ -18,13 +18,17 @@ type Measured struct {
 	Loads   map[api.ProcessID]api.Load // of the processes that were measured recently
 	Rates   map[api.ServiceKey]float64 // requests a minute
 	Traffic map[api.ServiceKey]api.ServiceRequests
-	Routers bool // all of them have reported
+	Shed    map[api.ServiceKey]float64 // the share of requests that routers shed
+	Routers bool                       // all of them have reported
 	// Query returns what is known of a query about the metrics of an app.
 	Query func(api.AppName, api.ScaleQuery) Metric
 }
 
 // Histories has what this server remembers of each service. The zero value is ready to use.
-type Histories struct{ known map[api.ServiceKey]*History }
+type Histories struct {
+	known    map[api.ServiceKey]*History
+	shedding map[api.ServiceKey]shedding
+}
 
 // Step checks each service whose scale follows its load. measure is called only if there is one.
 func (h *Histories) Step(v *state.View, measure func() *Measured) (out []state.Autoscale) {
@@ -49,7 +53,7 @@ func (h *Histories) Step(v *state.View, measure func() *Measured) (out []state.A
 				one = &History{}
 			}
 			next[s.Key] = one
-			if count, why := m.next(v, s, s.Scaled(spec.Scale), one); why != "" {
+			if count, why := m.next(v, s, spec, one); why != "" {
 				out = append(out, state.Autoscale{Key: s.Key, Count: count, Reason: why})
 			}
 		}
@@ -59,9 +63,11 @@ func (h *Histories) Step(v *state.View, measure func() *Measured) (out []state.A
 }
 
 // next returns how many copies the load of a service requires, and why; "" if that does not change.
-func (m *Measured) next(v *state.View, s *api.Service, scale api.Scale, h *History) (count int, why string) {
+func (m *Measured) next(v *state.View, s *api.Service, spec *api.ServiceSpec, h *History) (count int, why string) {
+	scale := s.Scaled(spec.Scale)
 	used := m.load(v, s.Key)
-	figures := m.figures(s.Key, scale, used)
+	h.overload = overload{shed: m.Shed[s.Key], warm: used.copies, busy: used.busy, unknown: spec.Routed() && !m.Routers}
+	figures := m.figures(s.Key, scale, used, h.overload)
 	if scale.Idle > 0 {
 		t, routed := m.Traffic[s.Key]
 		use := Use{Requests: t.Requests + t.Lookups, Open: t.Open + used.callers, Held: t.Held, Routed: routed,
@@ -85,6 +91,7 @@ func (m *Measured) next(v *state.View, s *api.Service, scale api.Scale, h *Histo
 // usage is what the copies of a service that are warm use together.
 type usage struct {
 	copies      int
+	busy        int     // those of the copies that are too busy for their checks
 	cpu, memory float64 // in thousandths of a core, and in MiB
 	callers     int     // open connections from other processes
 	partial     bool    // another copy that serves is not warm, or could not be measured
@@ -99,14 +106,19 @@ func (m *Measured) load(v *state.View, key api.ServiceKey) (u usage) {
 		l, measured := m.Loads[p.ID]
 		n, there := v.Node(p.Node)
 		measured = measured && there && l.CPU <= 2*n.Capacity.CPU && l.Memory <= 2*n.Capacity.Memory
+		busy := steps.Busy(v, p)
+		works := busy || p.Ready || p.InService() && p.Observed.Health == api.HealthHealthy
 		switch {
-		case p.Ready && measured && m.At.Sub(p.ReadyAt) >= warm:
+		case works && measured && m.At.Sub(firstReady(v, p)) >= warm:
+			if busy {
+				u.busy++
+			}
 			u.copies++
 			u.cpu += float64(l.CPU)
 			u.memory += float64(l.Memory / api.MiB)
 			u.callers += l.Callers
-		case p.Ready, p.Observed.Health == api.HealthHealthy: // some routers may lead to one that is not ready
-			u.partial = true
+		case works, p.Observed.Health == api.HealthHealthy, p.FailsCheck() && !measured:
+			u.partial = true // routers may lead to a copy that is not ready
 		case measured && !p.ReadyAt.IsZero(): // it fails its check, and works on what it was sent before
 			u.cpu += float64(l.CPU)
 		}
@@ -114,9 +126,19 @@ func (m *Measured) load(v *state.View, key api.ServiceKey) (u usage) {
 	return u
 }
 
+// firstReady returns about when a copy became ready for the first time. ReadyAt moves with each recovery, but a copy
+// warms up only once.
+func firstReady(v *state.View, p *api.Process) time.Time {
+	spec, ok := v.Spec(p.Release, p.Service)
+	if !ok || p.Observed.Healthy.Before(p.Created) { // its node's clock is behind
+		return p.ReadyAt
+	}
+	return steps.Sooner(p.ReadyAt, p.Observed.Healthy.Add(spec.Watched()))
+}
+
 // figures returns the loads that a service has targets for.
-func (m *Measured) figures(key api.ServiceKey, scale api.Scale, u usage) []Metric {
-	cpu, memory, known, partial := u.cpu, u.memory, u.copies > 0, u.partial
+func (m *Measured) figures(key api.ServiceKey, scale api.Scale, u usage, o overload) []Metric {
+	cpu, memory, known, partial := u.cpu*o.factor(), u.memory, u.copies > 0, u.partial
 	var out []Metric
 	if scale.Targets == nil {
 		return nil
@@ -127,7 +149,7 @@ func (m *Measured) figures(key api.ServiceKey, scale api.Scale, u usage) []Metri
 	}
 	if target := scale.Targets.Requests; target > 0 {
 		out = append(out, Metric{Name: "the rate of requests", Total: m.Rates[key], Target: float64(target),
-			Unit: " a minute", Known: m.Routers})
+			Unit: " a minute", Known: true, Partial: !m.Routers})
 	}
 	if percent := scale.Targets.Memory; percent > 0 {
 		out = append(out,

@@ -66,7 +66,8 @@ type History struct {
 	requests uint64
 	pace     pace
 	relief   relief
-	capped   Capped // zero unless the load needs more than the maximum
+	overload overload // at the latest measurement
+	capped   Capped   // zero unless the load needs more than the maximum
 	// Cooldown is that of the service, or nil. grown is when copies were last added.
 	Cooldown *api.Cooldown
 	grown    time.Time
@@ -89,6 +90,8 @@ func (h *History) Next(now time.Time, copies, low, high int, figures []Metric) (
 		pause, window = c.Up, c.Down
 	}
 	need, why, known := h.need(now, copies, figures)
+	need, why = h.overload.raise(need, why)
+	known = known && !h.overload.present() && !h.overload.unknown
 	h.noteNeed(now, need > high && copies >= high, Capped{Need: need, Max: high, Reason: why})
 	h.recommendations = slices.DeleteFunc(h.recommendations, func(w recommendation) bool { return now.Sub(w.at) > window })
 	if need > 0 {
@@ -98,7 +101,7 @@ func (h *History) Next(now time.Time, copies, low, high int, figures []Metric) (
 	switch {
 	case need > copies:
 		if copies < high && (h.grown.IsZero() || now.Sub(h.grown) >= pause) {
-			count, reason, h.grown = min(need, 2*max(1, copies)), why, now
+			count, reason, h.grown = min(need, h.overload.stepMax(copies)), why, now
 		}
 	case known && now.Sub(h.began) >= window:
 		for most := range slices.Values(h.recommendations) {
