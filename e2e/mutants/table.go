@@ -133,6 +133,25 @@ var Mutants = []Mutant{
 		Finder{"./server/troubles", "TestAFaultOfTheNodeCostsAHookNoAttempt"}},
 	{"spread does not heal", "server/spread.go", "} else if calm {", "} else if calm && nodes > 9 {", promises},
 
+	// Overload and failing requests.
+	{"a burst is shed", "agent/router/overload/detect.go", "n < 3 || age < burstMax ||", "n < 3 ||",
+		Finder{"./agent/router/overload", "TestAnAppThatCopesLosesNothing"}},
+	{"a slow app is taken for an overloaded one", "agent/router/overload/adjust.go",
+		"e.shedding = l.detector.surged()", "e.shedding = true",
+		Finder{"./agent/router/overload", "TestAnAppThatCopesLosesNothing"}},
+	{"the limit does not grow with the copies", "agent/router/overload/adjust.go", "l.queue.Len() > 0 && o == Answered",
+		"false", Finder{"./agent/router/overload", "TestAnOverloadedAppWorksAtItsCapacity"}},
+	{"most copies are ejected", "agent/router/outliers/ejection.go", "return len(d.members) / 2",
+		"return len(d.members)", Finder{"./agent/router/outliers", "TestAtMostHalfAreEjected"}},
+	{"a scanner's paths become routes", "agent/router/stats/table.go", "if !exists {", "if false {",
+		Finder{"./agent/router/stats", "TestAMillionPathsLeaveRealRoutesVisible"}},
+	{"a few errors are a trouble", "server/troubles/requests_timeline.go", "sum.failed() < FailuresMin ||",
+		"sum.failed() < 1 ||", Finder{"./server/troubles", "TestHarmlessErrorsAreNoTrouble"}},
+	{"a single sick copy keeps its traffic", "server/steps/failing.go", "len(c.failing) <= len(c.passing)",
+		"len(c.failing) == 0", Finder{"./server/steps/ingress", "TestWhichFailingCopiesKeepTheirTraffic"}},
+	{"liveness stops all copies at once", "server/steps/turns/step.go", "ahead > 0 && in.Now", "ahead < 0 && in.Now",
+		Finder{"./e2e/bubble", "TestHungCopiesAreReplacedInTurn"}},
+
 	// The scheduler.
 	{"ignore reserved resources", "scheduler/cluster.go", "classOf(n), n.Available(), statusOf(n)",
 		"classOf(n), n.Capacity, statusOf(n)", Finder{"./scheduler", "TestPlansAreSafe"}},
