@@ -7,8 +7,8 @@
 // it, and reports their exit codes.
 //
 // Each subpackage has one concern and does not import the others: build, containers, dns, exec, fingerprint, health,
-// logs, network, router, tables. The exception is dns/nameservers, which build uses too. Package agent joins them; it
-// never imports package server.
+// logs, network, router, saturation, tables. The exception is dns/nameservers, which build uses too. Package agent
+// joins them; it never imports package server.
 //
 // Goroutines: Run starts one per session, one per process and a few loops, and returns when all of them have ended.
 // Containers and the router outlive it on purpose.

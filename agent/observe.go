@@ -52,7 +52,7 @@ func (w *processObserver) Watch(
 		wg.Go(func() { w.scrapeMetrics(ctx, a, addr) })
 	}
 	if in, ok := w.container(ctx, a); ok {
-		ports := w.watchPorts(ctx, &wg, a, addr, w.watchCrowd(ctx, &wg, a, report))
+		ports := w.watchPorts(ctx, &wg, a, addr, w.watchLimits(ctx, &wg, a, addr, report))
 		health.Watch(ctx, &a.Spec, in, addr, started, w.recordProbe, func(v health.Status) {
 			ports(HealthStatus{Health: v.Health, Probe: v.Probe, StopReason: v.StopReason})
 		})

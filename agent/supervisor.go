@@ -65,8 +65,10 @@ type HealthStatus struct {
 	StopReason string
 	// Ports is what was found out about the ports of the process.
 	Ports health.Ports
-	// Crowd is nil unless it is a database that has no connections left.
+	// Crowd is nil unless it is a database or a pooler that has no connections left.
 	Crowd *api.Crowd
+	// Full is nil unless it is a Redis server that has no memory left.
+	Full *api.FullMemory
 }
 
 // Evidence explains a failure.

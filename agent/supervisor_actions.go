@@ -160,6 +160,7 @@ func (f *loopState) recordHealth(ctx context.Context, found HealthStatus) {
 	l.Status.Health, l.Status.Probe = found.Health, found.Probe
 	l.Seen = seenWith(l.Seen, func(seen *api.Seen) {
 		seen.NotHTTP, seen.Web, seen.Crowd = found.Ports.NotHTTP, found.Ports.Web, found.Crowd
+		seen.Full = found.Full
 	})
 	if found.Health == api.HealthHealthy && l.Status.Healthy.IsZero() {
 		l.Status.Healthy = f.now()

@@ -14,6 +14,10 @@ type Activity struct {
 	// Connections is how many clients it has, without the one that asks. ConnectionsMax is its limit.
 	Connections    int `json:"connections"`
 	ConnectionsMax int `json:"connections_max"`
+	// Poolers has the copies of its pooler. Services reach their limit before ConnectionsMax.
+	Poolers []PoolerUsage `json:"poolers,omitempty"`
+	// DataMemory is nil unless it is a Redis or Valkey server with a memory limit.
+	DataMemory *DataMemory `json:"data_memory,omitempty"`
 	// Sessions are its clients: those that hold others up come first, and then the longest transactions.
 	Sessions []DatabaseSession `json:"sessions"`
 	// Queries are those that have taken the most time since the server began to count, the most expensive first.
@@ -96,6 +100,7 @@ func (a *Activity) Busy(limit int) []DatabaseSession {
 // ParseActivity reads lines whose fields are separated by tabs. Times are in microseconds. It leaves out other lines.
 //
 //	limit   CONNECTIONS MAX
+//	memory  BYTES MAX POLICY
 //	session ID USER ADDRESS STATE AGE QUERY
 //	waits   ID HOLDER
 //	query   CALLS TOTAL QUERY
@@ -106,6 +111,8 @@ func ParseActivity(text string) Activity {
 		switch f := strings.Split(strings.TrimSuffix(line, "\n"), "\t"); {
 		case f[0] == "limit" && len(f) == 3:
 			a.Connections, a.ConnectionsMax = int(counted(f[1])), int(counted(f[2]))
+		case f[0] == "memory" && len(f) == 4 && counted(f[2]) > 0:
+			a.DataMemory = &DataMemory{Used: Bytes(counted(f[1])), Max: Bytes(counted(f[2])), Policy: f[3]}
 		case f[0] == "session" && len(f) == 7:
 			a.Sessions = append(a.Sessions, DatabaseSession{
 				ID: uint64(counted(f[1])), User: f[2], Addr: f[3], Client: cmp.Or(f[3], "local"), State: f[4],

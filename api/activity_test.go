@@ -45,3 +45,13 @@ func FuzzParseActivity(f *testing.F) {
 		}
 	})
 }
+
+func TestActivityHasTheLimitOfRedis(t *testing.T) {
+	got := ParseActivity("memory\t1048576\t2097152\tnoeviction\n").DataMemory
+	if got == nil || *got != (DataMemory{Used: MiB, Max: 2 * MiB, Policy: "noeviction"}) {
+		t.Errorf("got %v", got)
+	}
+	if got := ParseActivity("memory\t1048576\t0\tnoeviction\n").DataMemory; got != nil {
+		t.Errorf("a server without a limit has %v", got)
+	}
+}

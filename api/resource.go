@@ -48,6 +48,8 @@ type ResourceInfo struct {
 	Killed string `json:"killed,omitempty"`
 	// Apps lists the apps that use the resource, if it is a shared one.
 	Apps []AppName `json:"apps,omitempty"`
+	// PoolSize is how many connections each copy of its pooler may open; 0 if it has no pooler.
+	PoolSize int `json:"pool_size,omitempty"`
 	// Usage is set if it was requested and the resource runs.
 	Usage *ResourceUsage `json:"usage,omitempty"`
 	// Console, Export and Import are commands to run in its process, or for one at AWS in its Client: an interactive
@@ -78,6 +80,9 @@ type ResourceUsage struct {
 	// Connections does not include the one that measures.
 	Connections    int `json:"connections"`
 	ConnectionsMax int `json:"connections_max"`
+	// Poolers and DataMemory are the limits that apps reach before ConnectionsMax and MemoryMax; see Activity.
+	Poolers    []PoolerUsage `json:"poolers,omitempty"`
+	DataMemory *DataMemory   `json:"data_memory,omitempty"`
 	// Problem says why a part is not known.
 	Problem string `json:"problem,omitempty"`
 }

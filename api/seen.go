@@ -23,8 +23,18 @@ type Seen struct {
 	Web int `json:"web,omitzero" since:"13"`
 	// Strays are the data that it has written outside its volumes.
 	Strays []Stray `json:"strays,omitempty" since:"13"`
-	// Crowd is nil unless it is a database that has no connections left.
+	// Crowd is nil unless it is a database or a pooler that has no connections left.
 	Crowd *Crowd `json:"crowd,omitzero" since:"13"`
+	// Full is nil unless it is a Redis or Valkey server that has no memory left for writes.
+	Full *FullMemory `json:"full,omitzero" since:"14"`
+}
+
+// FullMemory describes a Redis or Valkey server that has reached its memory limit and cannot evict keys.
+type FullMemory struct {
+	Since time.Time `json:"since,omitzero" since:"14"`
+	// Measured is when the node read Memory.
+	Measured time.Time  `json:"measured,omitzero" since:"14"`
+	Memory   DataMemory `json:"memory,omitzero" since:"14"`
 }
 
 // Crowd says who has the connections of a database that is full.
@@ -44,7 +54,7 @@ type Holder struct {
 
 // IsZero reports whether nothing was noticed. s may be nil.
 func (s *Seen) IsZero() bool {
-	return s == nil || !s.NotHTTP && s.Web == 0 && len(s.Strays) == 0 && s.Crowd == nil
+	return s == nil || !s.NotHTTP && s.Web == 0 && len(s.Strays) == 0 && s.Crowd == nil && s.Full == nil
 }
 
 // AllStrays returns the strays. s may be nil.

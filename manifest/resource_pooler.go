@@ -130,6 +130,15 @@ func newPooler(r *Resource, mode string) *Service {
 	return s
 }
 
+// PoolSize returns how many connections each copy of the resource's pooler may open; 0 if it has no pooler.
+func (r *Resource) PoolSize() int {
+	if r.pooler == nil {
+		return 0
+	}
+	size, _ := strconv.Atoi(r.pooler.Env["POOL_SIZE"]) // newPooler wrote it
+	return size
+}
+
 // directVariable returns the name of the variable whose URL leads past the pooler of a resource.
 func directVariable(r api.ResourceName) string { return envPrefix(string(r)) + "_DIRECT_URL" }
 

@@ -58,7 +58,7 @@ func (w *CrowdWatch) Look(now time.Time, clients map[string]int, ask func() (use
 	w.full = now
 	if w.crowd == nil || now.Sub(w.renewed) >= renewAfter {
 		since := cmp.Or(w.crowd, &api.Crowd{Since: now.UTC()}).Since
-		w.crowd, w.renewed = &api.Crowd{Since: since, Used: min(used, w.limit), Max: w.limit, Holders: holders(clients)}, now
+		w.crowd, w.renewed = &api.Crowd{Since: since, Used: min(used, w.limit), Max: w.limit, Holders: Holders(clients)}, now
 	}
 	return w.crowd
 }
@@ -68,7 +68,8 @@ func (w *CrowdWatch) fills(used int) bool {
 	return w.limit > 0 && used >= max(w.limit-reserved, w.limit*3/4)
 }
 
-func holders(clients map[string]int) (all []api.Holder) {
+// Holders returns the addresses with the most connections, the largest first.
+func Holders(clients map[string]int) (all []api.Holder) {
 	for addr, n := range clients {
 		all = append(all, api.Holder{Addr: addr, Connections: n})
 	}

@@ -13,6 +13,9 @@ import (
 // socketsMax limits the number of reported sockets.
 const socketsMax = 20
 
+// stateEstablished is how /proc/net/tcp marks an open connection.
+const stateEstablished = "01"
+
 // Sockets lists the TCP ports that are open for connections in the network namespace of a process, as "tcp
 // 0.0.0.0:80". It reads /proc/<pid>/net (proc(5)).
 func Sockets(pid int) (out []string, err error) {
@@ -27,7 +30,6 @@ func Sockets(pid int) (out []string, err error) {
 
 // Clients counts the connections to a port in the network namespace of a process, by the address that they come from.
 func Clients(pid, port int) (map[string]int, error) {
-	const stateEstablished = "01"
 	all := map[string]int{}
 	return all, eachSocket(pid, func(line string) {
 		if fields := strings.Fields(line); len(fields) >= 4 && fields[3] == stateEstablished {
@@ -37,6 +39,18 @@ func Clients(pid, port int) (map[string]int, error) {
 			}
 		}
 	})
+}
+
+// Outgoing counts the connections from the network namespace of a process to a port of any address.
+func Outgoing(pid, port int) (n int, err error) {
+	err = eachSocket(pid, func(line string) {
+		if fields := strings.Fields(line); len(fields) >= 4 && fields[3] == stateEstablished {
+			if _, remote, ok := endpoint(fields[2]); ok && int(remote) == port {
+				n++
+			}
+		}
+	})
+	return n, err
 }
 
 // eachSocket passes on the lines of /proc/<pid>/net/tcp and tcp6.

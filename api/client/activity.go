@@ -24,6 +24,9 @@ func (c *Client) Activity(ctx context.Context, app api.AppName, r api.ResourceIn
 		}
 		for _, p := range processes {
 			names[p.Addr] = strings.TrimPrefix(fmt.Sprintf("%s/%s %s", p.App, p.Service, p.ID), string(app)+"/")
+			if r.PoolSize > 0 && p.App == app && p.Service == r.Service.Pooler() && p.Ready {
+				a.Poolers = append(a.Poolers, poolerUsage(&p, r.PoolSize, a.Sessions))
+			}
 		}
 	}
 	for i, s := range a.Sessions {
@@ -32,6 +35,32 @@ func (c *Client) Activity(ctx context.Context, app api.AppName, r api.ResourceIn
 		}
 	}
 	return a, nil
+}
+
+// poolerUsage counts the sessions that come from a copy of a pooler.
+func poolerUsage(p *api.ProcessInfo, size int, sessions []api.DatabaseSession) api.PoolerUsage {
+	u := api.PoolerUsage{Process: p.ID, Max: size}
+	for _, s := range sessions {
+		if s.Addr != p.Addr {
+			continue
+		}
+		u.Open++
+		if !s.Idle() {
+			u.Busy++
+		}
+	}
+	return u
+}
+
+// addInnerLimits adds the limit of a pooler or of Redis, which only the database's own statistics show.
+func (c *Client) addInnerLimits(ctx context.Context, app api.AppName, r api.ResourceInfo, u *api.ResourceUsage) error {
+	if len(r.Activity) == 0 || r.PoolSize == 0 && !api.IsRedis(r.Type) {
+		return nil
+	}
+	a, err := c.Activity(ctx, app, r)
+	u.Poolers = a.Poolers
+	u.DataMemory = a.DataMemory
+	return err
 }
 
 // EndSession ends a session of Activity. The database rolls its transaction back.

@@ -46,6 +46,9 @@ func (c *Client) Usage(ctx context.Context, app api.AppName, r api.ResourceInfo)
 	if err == nil {
 		_, err = fmt.Sscan(said.String(), &u.Connections, &u.ConnectionsMax)
 	}
+	if err == nil {
+		err = c.addInnerLimits(ctx, app, r, u)
+	}
 	switch {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()

@@ -83,6 +83,7 @@ func resourceInfo(v *state.View, a *api.App, r *manifest.Resource) api.ResourceI
 	info.Place = api.PlaceRack
 	info.Service, info.Image, info.Status = r.Service.Spec.Name, r.Service.Spec.Image, "starting"
 	info.Port = r.Service.Spec.Port.Number
+	info.PoolSize = r.PoolSize()
 	key := api.ServiceKey{App: a.Name, Service: info.Service}
 	if service, ok := v.Service(key); ok {
 		info.Waiting = service.Waiting
@@ -94,9 +95,7 @@ func resourceInfo(v *state.View, a *api.App, r *manifest.Resource) api.ResourceI
 		if p.Kind == api.KindService && p.Ready {
 			info.Status, info.Process, info.Node = "running", p.ID, processInfo(v, p).Node
 			info.Killed = p.Observed.Killed()
-			if seen := v.Seen(p); seen != nil && seen.Crowd != nil {
-				info.Problem = "it has no connections left"
-			}
+			info.Problem = reachedLimit(v, p)
 		}
 	}
 	for _, record := range v.RecordedVolumes(key) {
@@ -123,6 +122,23 @@ func resourceInfo(v *state.View, a *api.App, r *manifest.Resource) api.ResourceI
 		info.Console, info.Export = api.MailCommand("console"), api.MailCommand("export")
 	}
 	return info
+}
+
+// reachedLimit says which limit keeps a running database from serving its clients; "" if none does.
+func reachedLimit(v *state.View, database *api.Process) string {
+	switch seen := v.Seen(database); {
+	case seen == nil:
+	case seen.Crowd != nil:
+		return "it has no connections left"
+	case seen.Full != nil:
+		return "it has no memory left for writes"
+	}
+	for p := range v.LiveOf(api.ServiceKey{App: database.App, Service: database.Service.Pooler()}) {
+		if seen := v.Seen(p); seen != nil && seen.Crowd != nil && state.Up(p) {
+			return "its pooler has no connections left"
+		}
+	}
+	return ""
 }
 
 func inShell(script string) []string {

@@ -42,3 +42,16 @@ func (o *origin) usePoolers(a *api.Assignment) {
 		}
 	}
 }
+
+// withoutFullMemory removes from a report what a rack cannot store before FormatV05. The node repeats it every minute.
+func withoutFullMemory(seen *api.Seen) *api.Seen {
+	if seen == nil {
+		return nil
+	}
+	older := *seen
+	older.Full = nil
+	if older.IsZero() {
+		return nil
+	}
+	return &older
+}

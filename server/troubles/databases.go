@@ -28,6 +28,8 @@ func (s *search) databases(a *api.App) {
 			}
 		}
 		s.crowded(key)
+		s.fullPooler(key)
+		s.fullMemory(key)
 	}
 }
 

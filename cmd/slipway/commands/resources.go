@@ -159,8 +159,17 @@ func usageLines(u *api.ResourceUsage) []string {
 	if u.DiskLimit > 0 {
 		disk = part(u.Disk, u.DiskLimit, ", which is a limit")
 	}
-	return []string{"Disk", disk, "Memory", part(u.Memory, u.MemoryMax, ""),
-		"Connections", connections, "Not known", u.Problem}
+	memory := part(u.Memory, u.MemoryMax, "")
+	lines := []string{"Disk", disk}
+	if u.DataMemory != nil {
+		lines = append(lines, "Memory", u.DataMemory.String(), "Container", memory)
+	} else {
+		lines = append(lines, "Memory", memory)
+	}
+	for _, pooler := range u.Poolers {
+		lines = append(lines, "Pooler", pooler.String())
+	}
+	return append(lines, "Connections", connections, "Not known", u.Problem)
 }
 
 func (s CLI) enterResource(ctx context.Context, rack *client.Client, app api.AppName, r api.ResourceInfo) error {

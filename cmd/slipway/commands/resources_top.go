@@ -35,8 +35,9 @@ func (s CLI) topResourceCommand() *cobra.Command {
 		return s.withResource(func(ctx context.Context, rack *client.Client, app api.AppName, r api.ResourceInfo) error {
 			if process != "" && !runsAs(&r, api.ProcessID(process)) {
 				return api.Errorf(api.CodeNotFound, "%s is no copy of %s; see: slipway ps -a %s", process, r.Name, app)
-			} else if process != "" {
+			} else if process != "" && api.ProcessID(process) != r.Process {
 				r.Process = api.ProcessID(process)
+				r.PoolSize = 0 // the pooler connects only to the primary
 			}
 			if cmd.Flags().Changed("end") {
 				return s.endSession(ctx, rack, app, r, end)
@@ -86,7 +87,7 @@ func (s CLI) printActivity(a *api.Activity) error {
 	for _, q := range a.Queries {
 		queries = append(queries, []string{rounded(q.Total), fmt.Sprint(q.Calls), rounded(q.Mean()), shortQuery(q.Query)})
 	}
-	err := s.Println(fmt.Sprintf("%d of %d connections", a.Connections, a.ConnectionsMax))
+	err := s.Println(limitsText(a))
 	for _, table := range [][][]string{
 		append([][]string{{"CLIENT", "CONNECTIONS", "IDLE"}}, clients[:min(len(clients), topRows)]...),
 		append([][]string{{"SESSION", "CLIENT", "STATE", "FOR", "LOCKS", "QUERY"}}, sessions...),
@@ -102,6 +103,18 @@ func (s CLI) printActivity(a *api.Activity) error {
 		s.Say("note: %s", shell.OneLine(note))
 	}
 	return err
+}
+
+// limitsText says how close a database is to each of its limits.
+func limitsText(a *api.Activity) string {
+	lines := []string{fmt.Sprintf("%d of %d connections", a.Connections, a.ConnectionsMax)}
+	for _, pooler := range a.Poolers {
+		lines = append(lines, "pooler: "+shell.OneLine(pooler.String()))
+	}
+	if a.DataMemory != nil {
+		lines = append(lines, "memory: "+shell.OneLine(a.DataMemory.String()))
+	}
+	return strings.Join(lines, "\n")
 }
 
 // rounded writes a time that may be very short.
