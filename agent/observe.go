@@ -8,6 +8,7 @@ import (
 	"slipway/agent/health"
 	"slipway/agent/logs"
 	"slipway/api"
+	"slipway/internal/crashlog"
 	"slipway/internal/isolation"
 	"slipway/runtime"
 )
@@ -125,7 +126,7 @@ func (w *processObserver) Evidence(ctx context.Context, a *api.Assignment, last 
 	if last && w.runtime.EndOutput(ctx, a.Process) == nil {
 		w.logs.WaitComplete(ctx, a.Process)
 	}
-	ev := Evidence{Lines: w.logs.Tail(a.Process, evidenceLines)}
+	ev := Evidence{Lines: w.lastLines(a)}
 	if err != nil {
 		return ev
 	}
@@ -134,6 +135,14 @@ func (w *processObserver) Evidence(ctx context.Context, a *api.Assignment, last 
 		ev.Sockets, _ = health.Sockets(c.Pid) // a process that has just ended has no sockets
 	}
 	return ev
+}
+
+// lastLines returns the end of a process's log, with the error message if a long stack trace follows it.
+func (w *processObserver) lastLines(a *api.Assignment) []string {
+	if a.Spec.Resource != "" { // the servers read what the rack's scripts print there, so nothing may be omitted
+		return w.logs.Tail(a.Process, evidenceLines)
+	}
+	return crashlog.Excerpt(w.logs.Tail(a.Process, crashlog.SearchLines))
 }
 
 // Note writes a line of the platform's own into the log of the process.

@@ -22,6 +22,13 @@ func TestTheEvidenceHasTheLastWords(t *testing.T) {
 		want  []string
 	}{
 		"without a newline": {func(_, errs io.Writer) { fmt.Fprint(errs, "exec /start.sh: no such file") }, []string{"exec /start.sh: no such file"}},
+		"above a long stack trace": {func(_, errs io.Writer) {
+			fmt.Fprintln(errs, "starting\nError: no table")
+			for range 100 {
+				fmt.Fprintln(errs, "  at f")
+			}
+		}, slices.Concat([]string{"Error: no table"}, slices.Repeat([]string{"  at f"}, 13),
+			[]string{"[82 lines omitted]"}, slices.Repeat([]string{"  at f"}, 5))},
 		"in pieces": {func(_, errs io.Writer) {
 			fmt.Fprint(errs, "FATAL: ")
 			fmt.Fprint(errs, "no database\n")

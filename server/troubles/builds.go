@@ -34,7 +34,7 @@ func (s *search) builds(a *api.App) {
 		if b.Status == api.BuildFailed && s.recent(a, b.Ended) {
 			t.State, t.Summary, t.Since = "failed", "the last build has failed", b.Ended
 			first, rest, _ := strings.Cut(strings.TrimSpace(b.Failure), "\n")
-			t.Evidence = []string{fmt.Sprintf("build %s: %s", b.ID, first), lastLine(strings.Split(rest, "\n"))}
+			t.Evidence = withOutput(fmt.Sprintf("build %s: %s", b.ID, first), strings.Split(rest, "\n"))
 			if c := s.v.CommitOf(b.ID); c.Hash != "" {
 				t.Evidence = append(t.Evidence, c.String())
 			}

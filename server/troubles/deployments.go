@@ -33,7 +33,7 @@ func (s *search) deployments(a *api.App) {
 func (s *search) failure(a *api.App, d *api.Deployment) []string {
 	evidence := []string{d.Cause}
 	if f := d.Failure; f != nil {
-		evidence = []string{f.Reason, lastLine(f.Lines)}
+		evidence = withOutput(f.Reason, f.Lines)
 	}
 	if r, ok := s.v.Release(a.Release); ok && !d.Stays {
 		evidence = append(evidence, fmt.Sprintf("v%d is still the active release", r.Number))

@@ -416,3 +416,15 @@ func TestServerHasPanicked(t *testing.T) {
 	r.skip(time.Hour)
 	r.want("server/s2 away")
 }
+
+func TestTheEvidenceNamesTheError(t *testing.T) {
+	r := newRack(t, "node n1", "release v1 web=1", "promote v1", "run 30s")
+	p := r.copyOf("web", 1)
+	o := p.Observed
+	o.State = api.StateExited
+	o.Finished = r.Now()
+	o.ExitCode = 1
+	o.Lines = api.TextsOf([]string{"Error: SECRET is not set", "    at main (/app/a.js:1:7)", "", "Node.js v20.20.2"})
+	r.apply(state.Reporting(p.Node, map[api.ProcessID]api.ProcessStatus{p.ID: o}))
+	r.says(r.want("service/shop/web down")[0], "error line: Error: SECRET is not set")
+}

@@ -258,7 +258,7 @@ func unready(p *api.Process) []string {
 	if o.Probe != nil {
 		text = fmt.Sprintf("%s fails its %s", p.ID, CauseOfProbe(o.Probe))
 	}
-	return []string{text, lastLine(o.Lines.All())}
+	return withOutput(text, o.Lines.All())
 }
 
 // lostNode returns the node of the last copy, if that is away and copies are missing since.

@@ -2,11 +2,11 @@ package troubles
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"slipway/api"
+	"slipway/internal/crashlog"
 )
 
 const (
@@ -47,19 +47,14 @@ func clip(text string) string {
 	return string(letters)
 }
 
-// ending returns how a process ended, and its last line.
+// ending returns how a process ended, and the lines of its log that say why.
 func ending(p *api.Process) []string {
-	return []string{fmt.Sprintf("%s %s", p.ID, CauseOfEnd(p)), lastLine(p.Observed.Lines.All())}
+	return withOutput(fmt.Sprintf("%s %s", p.ID, CauseOfEnd(p)), p.Observed.Lines.All())
 }
 
-// lastLine describes the last line that is not empty; "" if there is none.
-func lastLine(lines []string) string {
-	for _, line := range slices.Backward(lines) {
-		if strings.TrimSpace(line) != "" {
-			return "last line: " + line
-		}
-	}
-	return ""
+// withOutput returns a fact, followed by the lines of a process's output that explain it.
+func withOutput(fact string, lines []string) []string {
+	return append([]string{fact}, crashlog.Evidence(lines)...)
 }
 
 // some lists the first names.

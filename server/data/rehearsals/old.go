@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/crashlog"
 	"slipway/server/data/helper"
 )
 
@@ -66,8 +67,8 @@ func judge(p *api.Process, spec *api.ServiceSpec, over bool) verdict {
 		return verdict{health: api.HealthUnknown, reason: "it was stopped: " + cmp.Or(p.Reason, o.Message)}
 	case !p.Live():
 		reason := "it ended: " + o.Message
-		if lines := o.Lines.All(); len(lines) > 0 {
-			reason += "; its last line: " + lines[len(lines)-1]
+		for _, line := range crashlog.Evidence(o.Lines.All()) {
+			reason += "; its " + line
 		}
 		return verdict{health: api.HealthUnhealthy, reason: reason}
 	case o.Health == api.HealthHealthy && (spec.Health.Command || spec.Health.Image):

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/crashlog"
 	"slipway/raftstore/state"
 )
 
@@ -72,10 +73,11 @@ func deploymentOf(v *state.View, t *api.Trial) (d *api.Deployment, why string) {
 }
 
 func explain(f *api.Failure) string {
-	if len(f.Lines) == 0 {
-		return f.Reason
+	text := f.Reason
+	for _, line := range crashlog.Evidence(f.Lines) {
+		text += fmt.Sprintf("; its %.200s", line)
 	}
-	return fmt.Sprintf("%s; its last line: %.200s", f.Reason, f.Lines[len(f.Lines)-1])
+	return text
 }
 
 func move(p *state.Proposal, to api.TrialStage) state.MoveTrial {
