@@ -123,6 +123,8 @@ type ProcessInfo struct {
 	// OOM means that the kernel ended the process because of its memory limit.
 	OOM     bool   `json:"oom,omitempty"`
 	Message string `json:"message,omitempty"`
+	// Hint says what to check if a process that has not passed its health check yet listens on other addresses.
+	Hint string `json:"hint,omitempty"`
 	// Used is its last measured usage, and Asked what is reserved for it.
 	Used  *Load   `json:"used,omitempty"`
 	Asked *Amount `json:"asked,omitempty"`

@@ -135,6 +135,9 @@ func changed(a, b Status) bool {
 		return false
 	}
 	x, y := *a.Probe, *b.Probe
+	if x.Error == refused && x.Failures >= 2*y.Failures && x.At.Sub(y.At) >= outputEvery {
+		return true // at growing intervals, a report renews the sockets and log lines of a process that starts slowly
+	}
 	if x.ByCommand() && x.At.Sub(y.At) < outputEvery {
 		x.Error = y.Error
 	}

@@ -278,6 +278,9 @@ func (o observer) Watch(ctx context.Context, a *api.Assignment, _ string, starte
 		if _, sick := o.m.sick.Load(a.Process); sick {
 			r.Error = "answered 500 Internal Server Error"
 		}
+		if r.Error == "answered 500 Internal Server Error" {
+			r.Status = 500
+		}
 		if a.Spec.Startup != nil && last != api.HealthHealthy {
 			h.Step(api.ProbeResult{Kind: health.KindStartup, At: r.At, Error: r.Error})
 		}

@@ -113,7 +113,7 @@ func verbsWork(t *testing.T, r *rack) {
 }
 
 func badReleasesGoBack(t *testing.T, r *rack) {
-	src := r.source("faulty", 1, "")
+	src := r.source("faulty", 1, "    deployment:\n      progressDeadline: ${DEADLINE:-600}\n")
 	r.Must("deploy", src, "-a", "faulty")
 	for mode, says := range map[string][]string{
 		"crash":     {"exited with code 3", "cannot go on: no database"},
@@ -121,7 +121,11 @@ func badReleasesGoBack(t *testing.T, r *rack) {
 		"wrongport": {"connection refused", "9999"},
 	} {
 		began := time.Now()
-		out, code := r.Slipway("env", "set", "MODE="+mode, "--promote", "-a", "faulty")
+		deadline := "DEADLINE=600"
+		if mode == "wrongport" { // it could be a slow start, so only its deadline ends the deployment
+			deadline = "DEADLINE=15"
+		}
+		out, code := r.Slipway("env", "set", "MODE="+mode, deadline, "--promote", "-a", "faulty")
 		if code != 10 {
 			t.Errorf("%s: exit code %d\n%s", mode, code, out)
 		}
@@ -147,7 +151,7 @@ func badReleasesGoBack(t *testing.T, r *rack) {
 			}
 		}
 	}
-	r.Must("env", "set", "MODE=", "VERSION=good", "--promote", "-a", "faulty")
+	r.Must("env", "set", "MODE=", "DEADLINE=600", "VERSION=good", "--promote", "-a", "faulty")
 	if got := r.get("faulty"); got != "good GET 0\n" {
 		t.Errorf("after the fix the app answers %q", got)
 	}

@@ -10,6 +10,7 @@ import (
 	"slipway/api/pb"
 	"slipway/manifest"
 	"slipway/raftstore/state"
+	"slipway/server/troubles"
 )
 
 // The default and the maximum of the timeout of a one-off.
@@ -246,8 +247,11 @@ func processInfo(v *state.View, p *api.Process) api.ProcessInfo {
 	if r, ok := v.Release(info.Release); ok {
 		info.ReleaseNumber = r.Number
 	}
-	if spec, ok := v.Spec(p.Release, p.Service); ok && len(spec.Labels) > 0 {
-		info.Labels = new(api.Labels(spec.Labels))
+	if spec, ok := v.Spec(p.Release, p.Service); ok {
+		info.Hint = troubles.StartHint(p, spec)
+		if len(spec.Labels) > 0 {
+			info.Labels = new(api.Labels(spec.Labels))
+		}
 	}
 	if info.Release != p.Release {
 		info.KeptFrom = p.Release

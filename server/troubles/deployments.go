@@ -12,7 +12,7 @@ func (s *search) deployments(a *api.App) {
 		if d.Status != api.DeployFailed && d.Status != api.DeploySucceeded {
 			continue // it has no result yet, or a user has ended it
 		}
-		if !s.recent(a, d.Ended) {
+		if !s.recent(a, d.Ended) || s.cameUp(d) {
 			return
 		}
 		t := api.Trouble{Kind: api.TroubleDeployment, App: a.Name, Object: string(a.Name), State: "failed"}
@@ -27,6 +27,20 @@ func (s *search) deployments(a *api.App) {
 		}
 		return
 	}
+}
+
+// cameUp reports whether a failed deployment has left its release running, and the service that failed has become ready
+// since. Whatever goes wrong after that is a trouble of the service.
+func (s *search) cameUp(d *api.Deployment) bool {
+	if !d.Stays || d.Failure == nil {
+		return false
+	}
+	for p := range s.v.ProcessesOf(api.ServiceKey{App: d.App, Service: d.Failure.Service}) {
+		if p.Kind == api.KindService && p.ReadyAt.After(d.Ended) {
+			return true
+		}
+	}
+	return false
 }
 
 // failure returns the evidence of a failed deployment.

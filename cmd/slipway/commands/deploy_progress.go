@@ -199,9 +199,15 @@ func progressLines(u api.DeploymentUpdate) []progressLine {
 	slices.SortStableFunc(processes, func(a, b api.ProcessInfo) int {
 		return strings.Compare(string(a.Service), string(b.Service))
 	})
+	hinted := map[api.ServiceName]bool{}
 	for _, p := range processes {
-		if p.Release == u.Deployment.Release {
-			lines = append(lines, processLine(p))
+		if p.Release != u.Deployment.Release {
+			continue
+		}
+		lines = append(lines, processLine(p))
+		if p.Hint != "" && !hinted[p.Service] && u.Deployment.Status == api.DeployRunning {
+			hinted[p.Service] = true
+			note("hint "+string(p.Service), shell.Yellow, fmt.Sprintf("%s: %s", p.Service, p.Hint))
 		}
 	}
 	if u.Deployment.Status == api.DeployRollingBack {

@@ -3,6 +3,7 @@ package rollout
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -172,27 +173,29 @@ func (p *pass) unhealthy(q *api.Process, t *failureCounts) *api.Failure {
 // bootMax is how long a copy may take until its first healthy answer, if it seems to be still starting.
 const bootMax = 5 * time.Minute
 
-// isStarting reports whether a copy may still be starting: it listens on no port yet, or on its port but does not
-// answer, or it answers that it is not ready. If it listens elsewhere, or answers with an error, waiting does not
-// help.
+// isStarting reports whether a copy may still be starting: its port is closed or does not answer, or it answers that it
+// is not ready. Other sockets prove nothing, because many programs first open a metrics port, or run their setup on
+// loopback. If the copy answers with an error, waiting does not help.
 func isStarting(o *api.ProcessStatus, spec *api.ServiceSpec) bool {
 	if o.Probe == nil {
 		return false
 	}
 	if o.Probe.ByCommand() { // it has had its retries, and only a port that is still closed says more
-		return spec.Port.Number != 0 && len(o.Sockets.All()) == 0
+		return spec.Port.Number != 0 && !isOpen(o, spec.Port.Number)
 	}
 	switch o.Probe.Status {
-	case 502, 503, 504: // HTTP statuses for: not ready yet
+	case 0, 502, 503, 504: // no answer, and the HTTP statuses for: not ready yet
 		return true
-	case 0:
-		port := fmt.Sprintf(":%d", cmp.Or(spec.Health.Port, spec.Port.Number))
-		sockets := o.Sockets.All()
-		return len(sockets) == 0 || slices.ContainsFunc(sockets, func(s string) bool {
-			return strings.HasSuffix(s, port) && !strings.Contains(s, "127.0.0.1:") && !strings.Contains(s, "[::1]:")
-		})
 	}
 	return false
+}
+
+// isOpen reports whether a copy accepts connections from outside its container on a port.
+func isOpen(o *api.ProcessStatus, port int) bool {
+	return slices.ContainsFunc(o.Sockets.All(), func(socket string) bool {
+		at, err := netip.ParseAddrPort(strings.TrimPrefix(socket, "tcp "))
+		return err == nil && int(at.Port()) == port && !at.Addr().IsLoopback()
+	})
 }
 
 // tolerated returns how many copies of a service may be unhealthy after they were ready.

@@ -92,8 +92,6 @@ func TestVerdicts(t *testing.T) {
 		"nothing listens yet":              {1, 4 * time.Minute, []api.Process{asked(0)}, ""},
 		"nothing ever listens":             {1, 5 * time.Minute, []api.Process{asked(0)}, "raise health.grace"},
 		"it listens, and does not answer":  {1, 4 * time.Minute, []api.Process{asked(0, "tcp 127.0.0.1:9229", "tcp 0.0.0.0:3000")}, ""},
-		"it listens elsewhere":             {1, 0, []api.Process{asked(0, "tcp 0.0.0.0:3001")}, "not healthy"},
-		"it listens to itself alone":       {1, 0, []api.Process{asked(0, "tcp 127.0.0.1:3000")}, "not healthy"},
 		"it says that it is not ready":     {1, 4 * time.Minute, []api.Process{asked(503)}, ""},
 		"it answers with an error":         {1, 0, []api.Process{asked(500)}, "not healthy"},
 		"unhealthy after ready, tolerated": {2, 0, []api.Process{running(1, true, api.HealthUnhealthy)}, ""},
@@ -159,6 +157,22 @@ func TestFailingCommands(t *testing.T) {
 		}})
 		if (f == nil) != (sockets == nil) || f != nil && !strings.Contains(f.Reason, "no database; if that check") {
 			t.Errorf("listening on %q: %+v", sockets, f)
+		}
+	}
+}
+
+func TestOtherSocketsDoNotShortenTheDeadline(t *testing.T) {
+	for _, socket := range []string{"tcp 0.0.0.0:9090", "tcp [::]:13000", "tcp 127.0.0.1:3000", "tcp [::1]:3000"} {
+		for _, target := range []string{"GET http://10.0.0.2:3000/", api.TargetImage} {
+			p := asked(0, socket)
+			p.Observed.Probe.Target = target
+			if f, wake := failureOf(t, 1, 45*time.Second, 0, p); f != nil || !wake.Equal(t0.Add(bootMax)) {
+				t.Errorf("%s, %s: verdict %+v, wakes at %s", socket, target, f, wake)
+			}
+			f, _ := failureOf(t, 1, bootMax, 0, p)
+			if f == nil || target != api.TargetImage && f.PortHint() == "" {
+				t.Errorf("%s, %s: at the deadline, the verdict is %+v", socket, target, f)
+			}
 		}
 	}
 }
