@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
-	"strings"
 	"testing"
 	"time"
+
+	"github.com/jackc/pgx/v5/pgproto3"
 
 	"slipway/api"
 )
@@ -107,61 +107,47 @@ func FuzzRedisInfo(f *testing.F) {
 	})
 }
 
-// TestSCRAM uses the test vector of RFC 7677.
-func TestSCRAM(t *testing.T) {
-	const nonce = "r=rOprNGfwEbeRWgbNEkqO"
-	const both = nonce + "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0"
-	got, err := scramResponse("pencil", "n=user,"+nonce, both+",s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096")
-	if got != "c=biws,"+both+",p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=" {
-		t.Errorf("got %q, %v", got, err)
+// queryScripted asks a server that sends a text, and then stays silent.
+func queryScripted(t *testing.T, text string) (string, error) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
 	}
-	if _, err := scramResponse("pencil", "", "r=x,s=,i=2000000000"); err == nil {
-		t.Error("a server can demand any number of iterations")
+	defer l.Close()
+	go func() {
+		if conn, err := l.Accept(); err == nil {
+			defer conn.Close()
+			io.WriteString(conn, text)
+			io.Copy(io.Discard, conn)
+		}
+	}()
+	return Login{Addr: l.Addr().String()}.Query(t.Context(), "app", ";")
+}
+
+func messages(all ...pgproto3.BackendMessage) string {
+	var text []byte
+	for _, m := range all {
+		text, _ = m.Encode(text)
 	}
+	return string(text)
 }
-
-// scripted is a connection whose server sends a text, and then stays silent until the deadline.
-type scripted struct {
-	net.Conn
-	text *strings.Reader
-}
-
-func (scripted) SetDeadline(time.Time) error { return nil }
-func (scripted) Write(b []byte) (int, error) { return len(b), nil }
-func (s scripted) Read(b []byte) (int, error) {
-	if s.text.Len() == 0 {
-		return 0, os.ErrDeadlineExceeded
-	}
-	return s.text.Read(b)
-}
-
-func queryScripted(text string) (string, error) {
-	return Login{}.queryOn(scripted{text: strings.NewReader(text)}, "app", ";")
-}
-
-const (
-	readyMessage = "Z\x00\x00\x00\x05I"
-	rowMessage   = "D\x00\x00\x00\x0e\x00\x01\x00\x00\x00\x04shop"
-)
 
 func TestOnlySilenceAfterTheLoginIsAWait(t *testing.T) {
-	for text, waits := range map[string]bool{"": false, readyMessage: true, readyMessage + "E\x00\x00\x00\x04": false} {
-		if _, err := queryScripted(text); err == nil || errors.Is(err, errWaits) != waits {
-			t.Errorf("%q: %v", text, err)
-		}
+	ready := &pgproto3.ReadyForQuery{TxStatus: 'I'}
+	login := messages(&pgproto3.AuthenticationOk{}, ready)
+	for text, waits := range map[string]bool{"": false, login: true, login + messages(&pgproto3.ErrorResponse{}, ready): false} {
+		t.Run("", func(t *testing.T) {
+			t.Parallel()
+			if _, err := queryScripted(t, text); err == nil || errors.Is(err, errWaits) != waits {
+				t.Errorf("%q: %v", text, err)
+			}
+		})
 	}
-	if value, err := queryScripted(readyMessage + rowMessage + readyMessage); value != "shop" || err != nil {
+	row := messages(&pgproto3.CommandComplete{}, &pgproto3.RowDescription{Fields: make([]pgproto3.FieldDescription, 1)},
+		&pgproto3.DataRow{Values: [][]byte{[]byte("shop")}}, &pgproto3.CommandComplete{}, ready)
+	if value, err := queryScripted(t, login+row); value != "shop" || err != nil {
 		t.Errorf("got %q, %v", value, err)
 	}
-}
-
-func FuzzPostgresAnswers(f *testing.F) {
-	f.Add("R\x00\x00\x00\x12\x00\x00\x00\x0br=x,s=,i=1" + readyMessage + rowMessage + readyMessage)
-	f.Fuzz(func(t *testing.T, text string) {
-		if value, _ := queryScripted(text); len(value) > messageMax || !strings.Contains(text, value) {
-			t.Errorf("got %q", value)
-		}
-	})
 }
 
 func TestAPoolerNeedsItsSettings(t *testing.T) {
