@@ -43,7 +43,7 @@ func (g *limitedRig) begin(path string) (status <-chan int, leave func()) {
 	req.Host, req.Close = "app.test", true
 	go func() {
 		defer close(result)
-		if resp, err := http.DefaultClient.Do(req); err == nil {
+		if resp, err := new(http.Transport).RoundTrip(req); err == nil {
 			result <- resp.StatusCode
 			io.Copy(io.Discard, resp.Body)
 			resp.Body.Close()

@@ -134,7 +134,7 @@ var Mutants = []Mutant{
 	{"spread does not heal", "server/spread.go", "} else if calm {", "} else if calm && nodes > 9 {", promises},
 
 	// Overload and failing requests.
-	{"a burst is shed", "agent/router/overload/detect.go", "n < 3 || age < burstMax ||", "n < 3 ||",
+	{"a burst is shed", "agent/router/overload/detect.go", "age < burstMax &&", "age < 0 &&",
 		Finder{"./agent/router/overload", "TestAnAppThatCopesLosesNothing"}},
 	{"a slow app is taken for an overloaded one", "agent/router/overload/adjust.go",
 		"e.shedding = l.detector.surged()", "e.shedding = true",

@@ -53,7 +53,7 @@ type round struct {
 	abandoned bool          // some latencies are only the patience of clients
 }
 
-func (r round) mean() time.Duration { return r.total / time.Duration(r.answers) }
+func (r round) mean() time.Duration { return r.total / time.Duration(max(1, r.answers)) }
 
 func (l *limiter) beginEpisode(now time.Duration) {
 	p := l.detector.last()
@@ -89,6 +89,7 @@ func (l *limiter) endEpisode(now time.Duration) {
 	l.detector = detector{began: now, due: now + periodMin, usual: d.usual, known: d.known, served: d.served}
 	for _, k := range l.kinds {
 		k.witness = false
+		k.period = kindPeriod{}
 		l.setLimited(k, l.fixed > 0)
 	}
 }
@@ -140,7 +141,7 @@ func (l *limiter) adjust(now time.Duration) {
 		l.endEpisode(now)
 		return
 	}
-	if !e.confirmed && r.answers >= trialAnswers && r.mean() > e.before.total/time.Duration(e.before.ended)*7/10 {
+	if !e.confirmed && l.trialFails(now) {
 		l.failTrial(now)
 		return
 	}
@@ -153,6 +154,16 @@ func (l *limiter) adjust(now time.Duration) {
 	e.round = round{began: now}
 	r.limit = e.limit
 	l.follow(r, now)
+}
+
+// trialFails reports whether requests under the limit are no faster, or a queue would have been worked off long ago.
+func (l *limiter) trialFails(now time.Duration) bool {
+	e := l.episode
+	if e.round.answers >= trialAnswers && e.round.mean() > e.before.total/time.Duration(e.before.ended)*7/10 {
+		return true
+	}
+	most := max(l.holdMax/3, time.Duration(2.5*float64(e.before.backlog)/e.before.rate()*float64(time.Second)))
+	return l.queue.Len() > 0 && now-l.queue.oldest().arrived > most
 }
 
 // failTrial lifts the limit, because the requests under it were answered no sooner.

@@ -12,6 +12,8 @@ const (
 	// A queue must have grown for burstMax. The detector looks back at most streakMax periods.
 	burstMax  = 12 * time.Second
 	streakMax = 60
+	// A burst may leave the app burstBacklogMax behind. From surgeBacklog on, a surge is shed during its trial.
+	burstBacklogMax, surgeBacklog = 20 * time.Second, 8 * time.Second
 	// failingMin is the number of periods in a row in which clients must give up, if the queue does not grow.
 	failingMin = 2
 	// usualOver is the time over which the usual rate of requests is averaged.
@@ -38,6 +40,7 @@ func (all *lowest) tight() bool { return all[sampleMin-1] != 0 && all[sampleMin-
 // kindPeriod sums up the requests of one kind that have ended in the current period.
 type kindPeriod struct {
 	prompt          bool // one of them was not late, so the kind has no standing queue
+	arrivals        int
 	late, abandoned int
 	total           time.Duration
 	lowest          lowest
@@ -69,13 +72,22 @@ func (k *kind) queued(floor time.Duration) bool { return k.delayed() && k.period
 type period struct {
 	began, length    time.Duration
 	floor, total     time.Duration // the lowest latency, and the sum of all
+	demand           int           // new requests
 	ended, abandoned int
 	// These count all kinds but long polls: the new requests, and those that are open at its end.
 	arrivals, backlog int
 }
 
 func (p period) rate() float64 { return float64(p.ended) / p.length.Seconds() }
-func (p period) failing() bool { return p.abandoned >= sampleMin }
+func (p period) failing() bool { return p.abandoned >= max(sampleMin, p.demand/4) }
+
+// behind reports whether the app needs at least some time for its open requests.
+func (p period) behind(d time.Duration) bool { return float64(p.backlog) >= p.rate()*d.Seconds() }
+
+// swamped reports whether requests keep arriving much faster than they end, on top of a backlog.
+func (p period) swamped(backlog time.Duration) bool {
+	return p.behind(backlog) && 2*p.demand >= 3*p.ended
+}
 
 // detector looks for a growing queue.
 type detector struct {
@@ -113,9 +125,12 @@ func (l *limiter) detect(now time.Duration) {
 	if quickest[0] == 0 && d.answers >= sampleMin {
 		d.retryAt = 0
 	}
-	if !quickest.tight() {
+	if quickest.tight() {
+		d.add(l.sumUp(quickest[0], now))
+	} else {
 		d.noteCalm(now - d.began)
-	} else if d.add(l.sumUp(quickest[0], now)); d.growing() || d.failing >= failingMin {
+	}
+	if len(d.streak) > 0 && d.growing() || d.failing >= failingMin {
 		l.beginEpisode(now)
 	}
 	d.began = now
@@ -144,6 +159,7 @@ func (l *limiter) sumUp(floor, now time.Duration) period {
 	for _, k := range l.kinds {
 		queued := k.queued(floor)
 		if queued {
+			p.demand += k.period.arrivals
 			p.ended += k.period.late
 			p.abandoned += k.period.abandoned
 			p.total += k.period.total
@@ -190,7 +206,7 @@ func (d *detector) growing() bool {
 	if d.retryAt > 0 && last.floor >= d.retryAt {
 		return true
 	}
-	if n < 3 || age < burstMax || float64(last.backlog) < last.rate()*backlogMin.Seconds() {
+	if n < 3 || age < burstMax && !last.swamped(burstBacklogMax) || !last.behind(backlogMin) {
 		return false
 	}
 	recent := d.streak[n-1-n/3]
@@ -203,8 +219,11 @@ func (d *detector) growing() bool {
 		last.backlog > d.streak[n-2].backlog
 }
 
-// surged reports whether clearly more requests have arrived during the streak than the app served before it.
+// surged reports whether the app is far behind, after clearly more requests than it served before the streak.
 func (d *detector) surged() bool {
+	if last := d.last(); !last.swamped(surgeBacklog) && !last.failing() {
+		return false
+	}
 	arrivals, expected := 0, 0.0
 	for _, p := range d.streak {
 		arrivals += p.arrivals

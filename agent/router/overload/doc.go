@@ -8,7 +8,7 @@
 //     getting slower, while more and more requests were open.
 //  2. The requests are the cause. A trial decides that (adjust.go): the limiter holds new requests for these routes,
 //     and lets only a few through at a time. If these are answered no sooner, the app is merely slow, and all go on.
-//     If traffic has clearly risen together with the queue, the limiter already refuses requests during the trial.
+//     If traffic has clearly risen and the app is far behind, the limiter refuses requests during the trial too.
 //
 // The limit then follows the queueing delay in the app, which is how much slower its quickest answers are than they
 // once were (compare CoDel, RFC 8289). All routers see the same delay, so they share a service without talking.

@@ -102,6 +102,7 @@ func (l *limiter) arrive(t *Ticket, pattern string, now time.Duration) {
 	l.advance(now)
 	t.kind = l.kindOf(pattern)
 	t.kind.used = now
+	t.kind.period.arrivals++
 	t.arrived = now
 	if !t.kind.long {
 		l.detector.arrivals++

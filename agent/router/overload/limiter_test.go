@@ -119,7 +119,7 @@ func TestAnOverloadedAppWorksAtItsCapacity(t *testing.T) {
 			if all, pages := w.tally("", 0, over), w.tally("page", 0, over); all.shed != pages.shed {
 				return fmt.Sprintf("%d requests that need no worker were refused", all.shed-pages.shed)
 			}
-			if after := w.tally("", over+20*sec, time.Hour); after.shed+after.lost > 0 {
+			if after := w.tally("", over+20*sec+slack*c.within, time.Hour); after.shed+after.lost > 0 {
 				return "after the overload: " + after.String()
 			}
 			return ""
@@ -137,6 +137,13 @@ var copes = map[string]func(*world){
 		w.traffic(page{async: true, work: func(w *world) time.Duration {
 			return about(min(max(50*ms, (w.now-onset)/4), 15*sec))(w)
 		}}, 40, onset-8*sec, over)
+	},
+	"a peer slows down while traffic rises": func(w *world) {
+		p := page{async: true, work: func(w *world) time.Duration { return min(max(100*ms, (w.now-onset)/8), 6*sec) }}
+		w.traffic(p, 2, 0, over)
+		for step := range time.Duration(5) {
+			w.traffic(p, 3, onset+step*4*sec, over)
+		}
 	},
 	"slow pages become popular": func(w *world) {
 		report := page{async: true, work: func(w *world) time.Duration {
