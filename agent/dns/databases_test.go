@@ -44,7 +44,7 @@ func TestALookupWaitsForADatabaseThatFailsOver(t *testing.T) {
 		ask("resource-db", dns.RcodeSuccess, zoneDelay)
 		ask("resource-db", dns.RcodeSuccess, 0)
 		ask("resource-old", dns.RcodeNameError, holdMax)
-		time.Sleep(returnMax)
+		time.Sleep(returnMax) // virtual
 		ask("resource-old", dns.RcodeNameError, 0)
 	})
 }

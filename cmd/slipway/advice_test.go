@@ -62,7 +62,7 @@ func commandOf(node ast.Node) (args []string) {
 		if !ok {
 			word = "name"
 		}
-		if !ok && len(args) > 0 && args[len(args)-1] == "--max" {
+		if !ok && len(args) > 0 && (args[len(args)-1] == "--max" || args[len(args)-1] == "--count") {
 			word = "2"
 		}
 		args = append(args, word)

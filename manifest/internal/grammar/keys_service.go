@@ -356,14 +356,16 @@ func httpKeys() Rule {
 		_, _, ok := values.ParseRate(s)
 		return ok
 	})
+	concurrency := matching("a number from 1 to 100000, auto or off", func(s string) bool {
+		_, ok := ParseConcurrency(s)
+		return ok
+	})
+	concurrency.text = false // off needs no quotes, because false means the same
 	names := name().or(listOf(name()))
 	return tableOf(Keys{
-		"auth":     mapOf(name().masked()),
-		"compress": flag(),
-		"concurrency": matching("a number from 1 to 100000, auto or off", func(s string) bool {
-			_, ok := ParseConcurrency(s)
-			return ok
-		}),
+		"auth":        mapOf(name().masked()),
+		"compress":    flag(),
+		"concurrency": concurrency,
 		"cors": tableOf(Keys{"origins": names, "methods": names, "headers": names, "expose": names,
 			"credentials": flag(), "maxAge": seconds(0, dayMax)}),
 		"errors":      mapOf(name()),
