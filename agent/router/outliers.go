@@ -1,6 +1,7 @@
 package router
 
 import (
+	"fmt"
 	"net/http"
 	"time"
 
@@ -43,11 +44,11 @@ func (f *proxyRequest) copyResult(failed bool) outliers.Result {
 
 func (f *proxyRequest) logEjections(changes []outliers.Change) {
 	for _, c := range changes {
-		log := f.router.logger.With("app", f.route.Key.App, "service", f.route.Key.Service, "process", c.Process)
+		text := "ejected copy gets requests again"
 		if c.Ejected {
-			log.Warn("copy ejected because it fails much more often than the others")
-		} else {
-			log.Info("ejected copy gets requests again")
+			text = "copy ejected because it fails much more often than the others"
 		}
+		f.router.logger.Warn(text, "app", f.route.Key.App, "service", f.route.Key.Service, "process", c.Process)
+		f.router.logs.Of(f.route.Key).Note(time.Now(), fmt.Appendf(nil, "router: %s: %s", text, c.Process))
 	}
 }
