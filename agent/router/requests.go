@@ -28,7 +28,7 @@ func (r *Router) countByRoute(f *proxyRequest, counted *stats.Request) {
 	}
 	if f.wroteHeader {
 		e.By = requests.ByApp
-	} else if o.Result == requests.Abandoned {
+	} else if o.Result == requests.Abandoned || o.Result == requests.Unanswered {
 		e.By = requests.ByClient
 	}
 	r.logs.Of(f.route.Key).Note(time.Now(), e.Line())
@@ -39,6 +39,8 @@ func (f *proxyRequest) routeResult() requests.Result {
 	switch {
 	case f.shed:
 		return requests.Shed
+	case f.status == statusClientGone && !f.wroteHeader && f.head >= requests.PatienceMin:
+		return requests.Unanswered
 	case f.status == 0, f.status == statusClientGone:
 		return requests.Abandoned
 	case f.broken && f.status < http.StatusInternalServerError:

@@ -36,10 +36,14 @@ const (
 	RouterError        // the router answered with 5xx, because it got no answer
 	Unavailable        // the router answered with 503, because no copy was ready
 	Shed               // the router answered with 503, because the service was overloaded
+	Unanswered         // like Abandoned, but the client had waited for at least PatienceMin
 )
 
+// PatienceMin is how long a client must have waited for its leaving to say something about the app.
+const PatienceMin = 2 * time.Second
+
 var resultNames = [...]string{
-	"ok", "client_error", "abandoned", "cut", "app_error", "router_error", "unavailable", "shed",
+	"ok", "client_error", "abandoned", "cut", "app_error", "router_error", "unavailable", "shed", "unanswered",
 }
 
 // String returns the value of the label "result".

@@ -63,8 +63,9 @@ func (s *Server) findFailingRoutes(ctx context.Context, known failingRoutes) (fo
 		return found, true
 	}
 	suspects, complete, _ := s.requestSeries(ctx, fmt.Sprintf(
-		`sum by (app) (sum_over_time(%s{result=~"%s|%s"}[%s])) >= %d`,
-		requests.CountMetric, requests.AppError, requests.RouterError, troubles.FailingWindow, troubles.FailuresMin))
+		`sum by (app) (sum_over_time(%s{result=~"%s|%s|%s"}[%s])) >= %d`,
+		requests.CountMetric, requests.AppError, requests.RouterError, requests.Unanswered,
+		troubles.FailingWindow, troubles.FailuresMin))
 	routes := make([][]troubles.FailingRoute, len(suspects))
 	answered := make([]bool, len(suspects))
 	var group errgroup.Group

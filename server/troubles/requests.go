@@ -52,8 +52,11 @@ func (s *search) requestsTrouble(a *api.App, routes []FailingRoute) api.Trouble 
 		Kind: api.TroubleRequests, App: a.Name, Object: service, State: "failing", Urgent: true, Since: worst.since,
 		Summary: s.describeFailing(worst), Cause: s.causeOfFailing(a.Name, service),
 		Next: []string{command(a.Name, "requests", service)},
-		Evidence: []string{fmt.Sprintf("%.0f of %.0f requests to %s failed; the app gave %.0f errors and the router %.0f",
+		Evidence: []string{fmt.Sprintf("%.0f of %.0f such requests failed in %s; the app gave %.0f errors and the router %.0f",
 			worst.count.failed(), worst.count.total, service, worst.count.byApp, worst.count.byRouter)},
+	}
+	if n := worst.count.unanswered; n > 0 {
+		t.Evidence = append(t.Evidence, fmt.Sprintf("%.0f clients gave up waiting for an answer", n))
 	}
 	for _, f := range routes[1:min(len(routes), namesMax)] {
 		t.Evidence = append(t.Evidence, s.describeFailing(f))

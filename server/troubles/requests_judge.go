@@ -46,13 +46,14 @@ func JudgeRequests(
 	v *state.View, app api.AppName, series []api.MetricsSeries, known []FailingRoute, now time.Time,
 ) (found []FailingRoute) {
 	for key, all := range timelines(series) {
+		all.excuseLeavers(now)
 		failing := all.failing(now)
 		if len(failing) == 0 {
 			continue
 		}
 		f := FailingRoute{routeKey: key, onset: onset{since: failing[0].at}, count: failing.sum()}
 		if now.Sub(f.since) < RequestHistory-suspectFor-baselineSpan {
-			f.blame(deploymentBefore(v, app, f.since), all)
+			f.blame(firstSuspect(v, app, f.since, all), all)
 		} else if i := slices.IndexFunc(known, func(k FailingRoute) bool { return k.routeKey == key }); i >= 0 {
 			f.onset = known[i].onset
 		}
@@ -70,10 +71,33 @@ func (f *FailingRoute) blame(d *api.Deployment, all timeline) {
 	if d == nil {
 		return
 	}
-	if baseline := all.between(d.Created.Add(-baselineSpan), d.Created).sum(); 2*baseline.share() <= f.count.share() {
+	before := all.between(d.Created.Add(-baselineSpan), d.Created)
+	baseline := before.sum()
+	if sound := before.sinceLastFailure().sum(); sound.total*f.count.share() >= 2*FailuresMin {
+		baseline = sound // earlier failures were over
+	}
+	if 2*baseline.share() <= f.count.share() {
 		f.deployment = d.ID
 		f.baseline = baseline
 	}
+}
+
+// firstSuspect is deploymentBefore. But if another deployment came just before that one, and no sample shows that the
+// route worked in between, either may be at fault. It then returns the first.
+func firstSuspect(v *state.View, app api.AppName, at time.Time, all timeline) *api.Deployment {
+	const sampleSpan = 15 * time.Second
+	d := deploymentBefore(v, app, at)
+	for d != nil {
+		earlier := deploymentBefore(v, app, d.Created.Add(-time.Nanosecond))
+		if earlier == nil || at.Sub(earlier.Ended) > judgedMin {
+			break
+		}
+		if between := all.between(earlier.Ended.Add(sampleSpan), d.Created); between.sinceLastFailure().sum().total > 0 {
+			break
+		}
+		d = earlier
+	}
+	return d
 }
 
 // deploymentBefore returns the deployment that brought a new release just before a time, or nil.
@@ -125,6 +149,8 @@ func addPoints(byTime map[int64]requestCount, result requests.Result, points []a
 			c.byApp += p.Value
 		case requests.RouterError:
 			c.byRouter += p.Value
+		case requests.Unanswered:
+			c.unanswered += p.Value
 		}
 		byTime[p.At.UnixMilli()] = c
 	}

@@ -103,13 +103,15 @@ func TestHarmlessErrorsAreNoTrouble(t *testing.T) {
 		samples int
 		results results
 	}{
-		"a scanner":      {20, results{requests.ClientError: 900}},
-		"one error":      {1, results{requests.AppError: 1}},
-		"a few errors":   {4, results{requests.AppError: 1}},
-		"a short burst":  {2, results{requests.RouterError: 500}},
-		"a low rate":     {20, results{requests.OK: 990, requests.AppError: 10}},
-		"load shedding":  {20, results{requests.OK: 100, requests.Shed: 100}},
-		"closed streams": {20, results{requests.Cut: 100, requests.Abandoned: 100}},
+		"a scanner":                   {20, results{requests.ClientError: 900}},
+		"one error":                   {1, results{requests.AppError: 1}},
+		"a few errors":                {4, results{requests.AppError: 1}},
+		"a short burst":               {2, results{requests.RouterError: 500}},
+		"a low rate":                  {20, results{requests.OK: 990, requests.AppError: 10}},
+		"load shedding":               {20, results{requests.OK: 100, requests.Shed: 100}},
+		"long polls":                  {20, results{requests.OK: 60, requests.Unanswered: 40}},
+		"polls that only clients end": {20, results{requests.Unanswered: 40}},
+		"closed streams":              {20, results{requests.Cut: 100, requests.Abandoned: 100}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := &visited{rack: running(t)}
@@ -132,4 +134,30 @@ func TestFailuresOnAQuietSiteAddUpOverRoutes(t *testing.T) {
 	r.says(r.want(webFails)[0], "100% of requests to web fail since", "the router 5")
 	r.serve(troubles.FailingWindow, nil)
 	r.want()
+}
+
+func TestARouteThatHangsIsNamed(t *testing.T) {
+	r := &visited{rack: running(t)}
+	r.serve(5*time.Minute, checkouts(0))
+	r.release()
+	r.serve(2*time.Minute, visits{"POST /checkout": {requests.Unanswered: 10}, "GET /": {requests.OK: 5000}})
+	r.says(r.want(webFails)[0], "POST /checkout fails 100% since v2", "80 clients gave up")
+}
+
+func TestTheRightOneOfSeveralReleasesIsNamed(t *testing.T) {
+	r := &visited{rack: running(t)}
+	r.serve(5*time.Minute, checkouts(0))
+	r.release()
+	r.release() // no request tells them apart, so a rollback to v2 might not help
+	r.serve(3*time.Minute, checkouts(10))
+	got := r.want(webFails)[0]
+	r.says(got, "since v2")
+	if got.Advice != "" {
+		t.Errorf("advice: %s", got.Advice)
+	}
+	r.release()
+	r.serve(time.Minute, checkouts(0))
+	r.release()
+	r.serve(time.Minute, checkouts(10))
+	r.says(r.want(webFails)[0], "fails 100% since v5 (0% before)", "rollback v4")
 }

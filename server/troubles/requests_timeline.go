@@ -18,16 +18,18 @@ const (
 	failingSpan  = 25 * time.Second
 )
 
-// requestCount counts requests, and the errors that the app and the router answered them with.
-type requestCount struct{ total, byApp, byRouter float64 }
+// requestCount counts requests, and the errors that the app and the router answered them with. unanswered counts
+// those whose clients gave up.
+type requestCount struct{ total, byApp, byRouter, unanswered float64 }
 
 func (c *requestCount) add(more requestCount) {
 	c.total += more.total
 	c.byApp += more.byApp
 	c.byRouter += more.byRouter
+	c.unanswered += more.unanswered
 }
 
-func (c requestCount) failed() float64 { return c.byApp + c.byRouter }
+func (c requestCount) failed() float64 { return c.byApp + c.byRouter + c.unanswered }
 
 func (c requestCount) share() float64 { return c.failed() / max(c.total, 1) }
 
@@ -50,6 +52,44 @@ func (l timeline) sum() (c requestCount) {
 // between returns the samples after from, up to and including to.
 func (l timeline) between(from, to time.Time) timeline {
 	return slices.DeleteFunc(slices.Clone(l), func(s requestSample) bool { return !s.at.After(from) || s.at.After(to) })
+}
+
+// excuseLeavers forgets the clients that gave up, unless the route used to answer and now leaves most of them waiting.
+// Otherwise they are probably ending long polls.
+func (l timeline) excuseLeavers(now time.Time) {
+	recent, all := l.between(now.Add(-judgedMin), now).sum(), l.sum()
+	if recent.unanswered >= max(FailuresMin, recent.total*2/3) && all.total-all.unanswered >= FailuresMin {
+		return
+	}
+	for i := range l {
+		l[i].unanswered = 0
+	}
+}
+
+// sinceRecovery returns the samples after the last time in which a route that fails at some rate had clearly recovered.
+func (l timeline) sinceRecovery(share float64) timeline {
+	failed := len(l) // the first later sample with a failure
+	sound := 0.0
+	for i, s := range slices.Backward(l) {
+		sound += s.total
+		switch {
+		case s.failed() > 0:
+			failed = i
+			sound = 0
+		case failed < len(l) && sound*share >= 2*FailuresMin && l[failed-1].at.Sub(s.at) >= failingSpan:
+			return l[failed:]
+		}
+	}
+	return l
+}
+
+func (l timeline) sinceLastFailure() timeline {
+	for i, s := range slices.Backward(l) {
+		if s.failed() > 0 {
+			return l[i+1:]
+		}
+	}
+	return l
 }
 
 // judged returns the samples that say how the route is doing now.
@@ -82,7 +122,7 @@ func (l timeline) failing(now time.Time) timeline {
 	if recovered || judged[last].at.Sub(judged[0].at) < failingSpan {
 		return nil
 	}
-	return l.sinceOnset(sum.share())
+	return l.sinceRecovery(sum.share()).sinceOnset(sum.share())
 }
 
 // sinceOnset returns the samples since the error rate rose to about share: the suffix in which the failures exceed half

@@ -101,11 +101,13 @@ func (s CLI) printRouteStatistics(r *reports.Report, limit int) error {
 		rows = append(rows, []string{
 			string(route.Service), route.Route, fmt.Sprint(route.Requests), fmt.Sprintf("%.2f/s", route.PerSecond),
 			requests.Percent(route.ErrorRate), p95, fmt.Sprint(route.AppErrors), fmt.Sprint(route.RouterErrors),
-			fmt.Sprint(route.Shed), fmt.Sprint(route.ClientErrors),
+			fmt.Sprint(route.Shed), fmt.Sprint(route.ClientErrors), fmt.Sprint(route.Unanswered),
 		})
 	}
 	s.Say("Requests %s:", period)
-	err := s.Table([]string{"SERVICE", "ROUTE", "REQUESTS", "RATE", "ERRORS", "P95", "APP", "ROUTER", "SHED", "4XX"}, rows)
+	err := s.Table([]string{
+		"SERVICE", "ROUTE", "REQUESTS", "RATE", "ERRORS", "P95", "APP", "ROUTER", "SHED", "4XX", "UNANSWERED",
+	}, rows)
 	if more := len(r.Routes) - len(rows); more > 0 {
 		s.Say("%s; to see all, add --limit 0", shell.Count(more, "more route"))
 	}

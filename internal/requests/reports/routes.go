@@ -29,6 +29,7 @@ type Route struct {
 	Shed         uint64  `json:"shed"`
 	ClientErrors uint64  `json:"client_errors"`
 	Abandoned    uint64  `json:"abandoned"`
+	Unanswered   uint64  `json:"unanswered"`
 	Cut          uint64  `json:"cut"`
 	P95          float64 `json:"p95_seconds,omitzero"`
 }
@@ -107,13 +108,14 @@ func (t tally) routes(span time.Duration) []Route {
 			Shed:         c.Results[requests.Shed],
 			ClientErrors: c.Results[requests.ClientError],
 			Abandoned:    c.Results[requests.Abandoned],
+			Unanswered:   c.Results[requests.Unanswered],
 			Cut:          c.Results[requests.Cut],
 		}
 		r.ErrorRate = float64(r.Errors()) / float64(r.Requests)
 		routes = append(routes, r)
 	}
 	slices.SortFunc(routes, func(a, b Route) int {
-		return cmp.Or(cmp.Compare(b.Errors(), a.Errors()), cmp.Compare(b.Requests, a.Requests),
+		return cmp.Or(cmp.Compare(b.Errors()+b.Unanswered, a.Errors()+a.Unanswered), cmp.Compare(b.Requests, a.Requests),
 			cmp.Compare(a.Service, b.Service), cmp.Compare(a.Route, b.Route))
 	})
 	return routes
