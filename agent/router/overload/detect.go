@@ -86,7 +86,9 @@ func (p period) behind(d time.Duration) bool { return float64(p.backlog) >= p.ra
 
 // swamped reports whether requests keep arriving much faster than they end, on top of a backlog.
 func (p period) swamped(backlog time.Duration) bool {
-	return p.behind(backlog) && 2*p.demand >= 3*p.ended
+	growing := 2*p.demand >= 3*p.ended
+	p.ended += int(3 * math.Sqrt(float64(p.ended))) // this period may have had few answers by chance
+	return growing && p.behind(backlog)
 }
 
 // detector looks for a growing queue.
