@@ -166,8 +166,10 @@ func usageLines(u *api.ResourceUsage) []string {
 	} else {
 		lines = append(lines, "Memory", memory)
 	}
-	for _, pooler := range u.Poolers {
-		lines = append(lines, "Pooler", pooler.String())
+	if u.Poolers != nil {
+		for _, pooler := range *u.Poolers {
+			lines = append(lines, "Pooler", pooler.String())
+		}
 	}
 	return append(lines, "Connections", connections, "Not known", u.Problem)
 }
