@@ -49,6 +49,8 @@ type machine struct {
 	hung     sync.Map // has the IDs of the processes whose checks time out for now
 	// leaderless means that no leader can take the processes out of the routes before they are stopped.
 	leaderless atomic.Bool
+	// removed means that it is no longer a node of the rack, so its router keeps its last table.
+	removed atomic.Bool
 }
 
 // line is the network connection of a machine. Its zero value holds nothing back.
@@ -211,7 +213,7 @@ type guarded struct {
 
 func (g guarded) Signal(ctx context.Context, id api.ProcessID, sig syscall.Signal) error {
 	for _, m := range g.m.rack.machines {
-		if m.leadsTo(id) && !g.m.leaderless.Load() {
+		if m.leadsTo(id) && !m.removed.Load() && !g.m.leaderless.Load() {
 			g.m.rack.t.Errorf("process %s gets %s while the router of %s leads to it", id, sig, m.name)
 		}
 	}

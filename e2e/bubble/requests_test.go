@@ -150,6 +150,9 @@ func (c *caller) try(call *calls.Call, app api.AppName) {
 	failedBefore := c.r.t.Failed()
 	_, err := c.send(call, request)
 	c.accepted[call.Name] = c.accepted[call.Name] || err == nil
+	if call == calls.RemoveNode.Call && err == nil {
+		c.noteRemovedNodes()
+	}
 	if *printRequests {
 		c.r.t.Logf("%s {%.300v}: %v", call.Name, request, err)
 	}
@@ -158,6 +161,14 @@ func (c *caller) try(call *calls.Call, app api.AppName) {
 	}
 	if c.r.t.Failed() && !failedBefore {
 		c.r.t.Logf("the last request was %s {%.2000v}: %v", call.Name, request, err)
+	}
+}
+
+func (c *caller) noteRemovedNodes() {
+	nodes, err := c.r.Nodes(c.r.ctx)
+	c.r.must(nil, err)
+	for _, m := range c.r.machines {
+		m.removed.Store(!slices.ContainsFunc(nodes, func(n api.Node) bool { return n.Name == m.name }))
 	}
 }
 
