@@ -51,7 +51,7 @@ type Route struct {
 	Gate, Asleep *Gate
 	// Overload holds and refuses requests while the service is overloaded; nil if its manifest turns that off.
 	Overload *overload.Gate
-	// Traffic counts the requests; nil for none.
+	// Traffic counts the requests.
 	Traffic *TrafficCounter
 	Web     *web.Options // nil if the service asks for nothing
 	// Split is set while clients are divided between two releases. sides have the targets of the old and the new one.

@@ -94,16 +94,7 @@ func (c *Compiler) Compile(spec api.RouteTable, known map[targets.ID]*targets.Ta
 		if rs.Bucket {
 			rt.Gate = nil
 		}
-		for _, ts := range rs.Targets {
-			ap, err := netip.ParseAddrPort(ts.Addr)
-			if err == nil && ap.Port() == 0 && len(rs.Balancers) > 0 {
-				continue // serves only balancers
-			}
-			if err != nil || ap.Port() == 0 {
-				problem("%s: target %s has address %q, not an IP address and a port", rs.Key, ts.Process, ts.Addr)
-				continue
-			}
-			id := targets.ID{Process: ts.Process, Addr: ap.String(), Scheme: rs.Scheme}
+		for _, id := range targetIDs(&rs, problem) {
 			tg := t.Targets[id]
 			if tg == nil {
 				if tg = known[id]; tg == nil {
@@ -136,6 +127,22 @@ func (c *Compiler) Compile(spec api.RouteTable, known map[targets.ID]*targets.Ta
 	c.Canaries.Keep(spec)
 	c.Traffic.Keep(spec)
 	return t, problems
+}
+
+// targetIDs returns the targets of a route that can get requests.
+func targetIDs(rs *api.Route, problem func(string, ...any)) (ids []targets.ID) {
+	for _, ts := range rs.Targets {
+		ap, err := netip.ParseAddrPort(ts.Addr)
+		if err == nil && ap.Port() == 0 && len(rs.Balancers) > 0 {
+			continue // serves only balancers
+		}
+		if err != nil || ap.Port() == 0 {
+			problem("%s: target %s has address %q, not an IP address and a port", rs.Key, ts.Process, ts.Addr)
+			continue
+		}
+		ids = append(ids, targets.ID{Process: ts.Process, Addr: ap.String(), Scheme: rs.Scheme})
+	}
+	return ids
 }
 
 // addDomains adds the hosts that were added without a release, unless a manifest has them too.

@@ -20,7 +20,7 @@ type Traffic struct {
 	counts map[api.ServiceKey]*TrafficCounter
 }
 
-// TrafficCounter counts the requests for a service, and those that are open. A nil Counter counts nothing.
+// TrafficCounter counts the requests for a service, and those that are open.
 type TrafficCounter struct {
 	requests atomic.Uint64
 	open     atomic.Int64
@@ -32,24 +32,18 @@ type TrafficCounter struct {
 
 // Begin counts a request that has arrived.
 func (c *TrafficCounter) Begin() {
-	if c != nil {
-		c.requests.Add(1)
-		c.open.Add(1)
-	}
+	c.requests.Add(1)
+	c.open.Add(1)
 }
 
 // Shed counts a request that was refused because of overload.
 func (c *TrafficCounter) Shed() {
-	if c != nil {
-		c.shed.Add(1)
-	}
+	c.shed.Add(1)
 }
 
 // End tells that a request, or the connection that it became, has ended.
 func (c *TrafficCounter) End() {
-	if c != nil {
-		c.open.Add(-1)
-	}
+	c.open.Add(-1)
 }
 
 // Counter returns the counter of a route. It continues to count where an earlier table ended.
