@@ -119,7 +119,7 @@ func (c *crowd) visit(path string, upload io.Reader) (status int) {
 func (c *crowd) arrive(rate float64, length time.Duration) {
 	random, began := rand.New(rand.NewPCG(1, 0)), time.Now()
 	for at := time.Duration(0); at < length; at += time.Duration(random.ExpFloat64() / rate * float64(time.Second)) {
-		<-time.After(time.Until(began.Add(at)))
+		time.Sleep(time.Until(began.Add(at))) // until the next visitor arrives
 		c.Go(func() { c.visit("/page", nil) })
 	}
 }
@@ -192,7 +192,7 @@ func TestRealServersUnderOverload(t *testing.T) {
 type slowUpload struct{}
 
 func (slowUpload) Read(p []byte) (int, error) {
-	<-time.After(100 * time.Millisecond)
+	time.Sleep(100 * time.Millisecond) // the pace of a slow client
 	return copy(p, "x"), nil
 }
 

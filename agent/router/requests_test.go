@@ -79,3 +79,25 @@ func TestShedAndAbandonedRequestsAreNoErrors(t *testing.T) {
 		}
 	}
 }
+
+func TestAClientThatGivesUpIsCountedAsUnanswered(t *testing.T) {
+	t.Parallel()
+	g := newLimitedRig(t, api.HTTP{})
+	leaveStream, leavePage := g.occupy("/stream"), g.occupy("/hang")
+	time.Sleep(requests.PatienceMin) // the patience of both clients
+	leaveStream()
+	leavePage()
+	var total uint64
+	unanswered := map[string]uint64{}
+	eventually(t, "the counts", func() (bool, string) {
+		counts, err := g.client.TakeRequests(t.Context())
+		for _, c := range counts {
+			total += c.Total()
+			unanswered[c.Route] += c.Results[requests.Unanswered]
+		}
+		return total == 2, fmt.Sprint(total, err)
+	})
+	if !maps.Equal(unanswered, map[string]uint64{"GET /hang": 1, "GET /stream": 0}) {
+		t.Errorf("unanswered: %v", unanswered)
+	}
+}
