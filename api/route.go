@@ -123,7 +123,7 @@ type RouterStatus struct {
 	Balancers []BalancerStatus `json:"balancers,omitempty"`
 	// Canaries are the counts of the shares in the table.
 	Canaries []CanaryCount `json:"canaries,omitempty"`
-	// Services has the requests for the routes with CountRequests.
+	// Services has the requests for the routes with CountRequests, and for those that have shed requests.
 	Services []ServiceRequests `json:"services,omitempty"`
 }
 

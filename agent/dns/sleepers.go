@@ -24,7 +24,8 @@ type Sleepers interface {
 }
 
 // awaitSleeper tells d.Sleepers of a query for the address of a service, and waits while that wakes. It returns false
-// if it has not woken in time. The name exists then, so the client should ask again.
+// if it has not woken in time. The name exists then, so the client should ask again. It also waits for a
+// database that is failing over.
 func (d *Secondary) awaitSleeper(from net.Addr, q *dns.Msg) bool {
 	s := d.server.Load()
 	if d.Sleepers == nil || len(q.Question) != 1 || q.Question[0].Qtype != dns.TypeA || s.refuse(from, q) != nil {

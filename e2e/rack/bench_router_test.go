@@ -83,7 +83,7 @@ func routers(t *testing.T, r *rack, rows *bench.Report) {
 	}
 	rows.Add("router_cpu_over_haproxy", bench.Median(ours.cost), "us/req", "haproxy, one thread", bench.Median(peer.cost), "median of 3 x 4 s in turns, wrk -c64, each proxy alone on a processor; p99 "+ours.tails()+", haproxy "+peer.tails())
 	rows.Add("router_tls_cpu_over_haproxy", bench.Median(oursTLS.cost), "us/req", "haproxy, one thread, TLS 1.3", bench.Median(peerTLS.cost), "same over TLS")
-	rows.Add("router_tls_p99_over_haproxy", bench.Median(oursTLS.p99), "ms", "haproxy, one thread, TLS 1.3", bench.Median(peerTLS.p99), "same, with the handshakes in the measured time; "+oursTLS.tails()+" against "+peerTLS.tails()+"; mostly the CPU time of wrk itself, see the part reconnects")
+	rows.Add("router_tls_p99_over_haproxy", bench.Median(oursTLS.p99), "ms", "haproxy, one thread, TLS 1.3", bench.Median(peerTLS.p99), "same, with the handshakes in the measured time; "+oursTLS.tails()+" against "+peerTLS.tails()+"; the goal is 1.25; mostly the CPU time of wrk itself, see the part reconnects")
 	rows.Add("router_tls_open_p99_over_haproxy", bench.Median(oursOpen.p99), "ms", "haproxy, one thread, TLS 1.3", bench.Median(peerOpen.p99), "same, but wrk only opens its connections in the first second; "+oursOpen.tails()+" against "+peerOpen.tails())
 	rows.Add("router_cpu_over_nethttp", bench.Median(ours.cost), "us/req", "httputil.ReverseProxy", bench.Median(plain.cost), "same, plain; p99 "+plain.tails())
 }
