@@ -187,7 +187,7 @@ type failure struct {
 // send sends the request to targets until one responds or no retry is possible. Targets that refuse a connection are
 // each tried once, within the route's timeout.
 func (f *proxyRequest) send(host string, try func(fresh bool) *failure) {
-	begun, fresh, sends := time.Now(), false, 0
+	begun, fresh, sends := f.timeAt(f.turn.passed), false, 0
 	for {
 		fail := try(fresh)
 		if fail != nil && !fail.dial && !errors.Is(fail.err, targets.ErrAbandoned) {
@@ -330,6 +330,14 @@ func idempotent(r *http.Request) bool {
 // safe reports whether a request changes nothing (RFC 9110 §9.2.1), so that two processes may work on it at once.
 func safe(r *http.Request) bool {
 	return r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions
+}
+
+// timeAt returns the time at which the request had an age that was just measured. For 0, it reads the clock.
+func (f *proxyRequest) timeAt(age time.Duration) time.Time {
+	if age == 0 {
+		return time.Now()
+	}
+	return f.begun.Add(age)
 }
 
 // deadline returns the time at which the route's timeout ends, from now.

@@ -3,6 +3,7 @@ package router
 import (
 	"errors"
 	"net/http"
+	"time"
 
 	"slipway/agent/router/overload"
 )
@@ -14,6 +15,7 @@ var errOverloaded = errors.New("the service is overloaded")
 type turn struct {
 	gate   *overload.Gate
 	ticket overload.Ticket
+	passed time.Duration // the request's age when it passed the gate without waiting; 0 if it did not
 }
 
 // awaitTurn holds a request that has a target while its service is at its limit, and then chooses the target again. It
@@ -27,8 +29,10 @@ func (f *proxyRequest) awaitTurn(host string) bool {
 		return true
 	}
 	f.turn.gate = f.route.Overload
-	wait := f.turn.gate.Enter(&f.turn.ticket, f.pattern)
+	now := time.Now()
+	wait := f.turn.gate.Enter(&f.turn.ticket, f.pattern, now)
 	if wait == nil {
+		f.turn.passed = now.Sub(f.begun)
 		return true
 	}
 	f.forgetTarget()
@@ -79,6 +83,6 @@ func (f *proxyRequest) endTurn(status int) {
 	case status/100 == 3 && !safe(f.r): // how a form is answered
 		outcome = overload.Answered
 	}
-	f.turn.gate.Leave(&f.turn.ticket, outcome)
+	f.turn.gate.Leave(&f.turn.ticket, outcome, f.timeAt(f.head))
 	f.turn.gate = nil
 }
