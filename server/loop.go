@@ -36,7 +36,7 @@ type step func(*state.View, state.Changes, steps.Input) ([]state.Command, time.T
 func (d *Decider) allSteps() []step {
 	return []step{d.conditions.Step, d.moveCanaries, drain.Step, drain.Volumes, builds.Step, rollout.Step, timers.Step,
 		backups.Step, backups.Volumes, operations.Step, updates.Step,
-		turns.Step, ingress.Step, edge.Float, d.schedule, d.runJobs, d.displace, d.spread,
+		d.unplaced.Step, turns.Step, ingress.Step, edge.Float, d.schedule, d.runJobs, d.displace, d.spread,
 		rotation.Step, reap.Expire, reap.Step, reap.Purge, reap.PurgeGenerations}
 }
 

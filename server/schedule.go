@@ -16,6 +16,7 @@ import (
 	"slipway/server/steps/conditions"
 	"slipway/server/steps/displace"
 	"slipway/server/steps/ingress"
+	"slipway/server/steps/unplaced"
 )
 
 // planMax limits the placements in one command, to keep Raft entries small.
@@ -34,6 +35,7 @@ const moveMax = batchMax * planMax
 type Decider struct {
 	cluster     *scheduler.Cluster
 	conditions  conditions.Watch
+	unplaced    unplaced.Watch
 	left        []api.ServiceKey
 	livenessDue time.Time // zero for never
 	canaryDue   time.Time // the same for canaries

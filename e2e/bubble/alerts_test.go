@@ -174,7 +174,7 @@ func TestAMessageWaitsForADay(t *testing.T) {
 		moved, stop := r.hook(named("shop", "chat"))
 		defer stop()
 		wait(10 * time.Second)
-		if got := moved.take(); len(got) == 0 || got[0].Summary != "a build finds no node" || time.Since(got[0].At) < 24*time.Hour {
+		if got := moved.take(); len(got) == 0 || got[0].Summary != "the last build has failed" || time.Since(got[0].At) < 24*time.Hour {
 			t.Fatalf("%+v", got)
 		}
 
@@ -187,7 +187,7 @@ func TestAMessageWaitsForADay(t *testing.T) {
 		}
 		picky.answer(nil)
 		wait(10 * time.Minute)
-		picky.got("trouble a build finds no node") // it still lasts
+		picky.got("trouble the last build has failed") // it still lasts
 	})
 }
 

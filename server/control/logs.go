@@ -212,6 +212,9 @@ func (s *Server) buildLog(ctx context.Context, q api.LogQuery, build api.BuildID
 	}
 }
 
+// neverRan reports whether a process has ended before any node tried it, so that no node has a log of it.
+func neverRan(p *api.Process) bool { return p.Node == "" && !p.Live() && p.Attempt == 0 }
+
 // logFollow describes a client that follows logs.
 type logFollow struct {
 	query api.LogQuery
@@ -439,7 +442,7 @@ func (s *Server) WatchBuild(r *pb.WatchBuildRequest, stream grpc.ServerStreaming
 			return err
 		}
 	}
-	if b.Process != "" {
+	if p, known := s.cfg.Store.View().Process(b.Process); b.Process != "" && (!known || !neverRan(p)) {
 		q := api.LogQuery{App: a.Name, Process: b.Process, Follow: r.GetFollow() && !b.Status.Ended(), Previous: true}
 		if err := s.buildLog(ctx, q, b.ID, stream.Send); err != nil && !errors.Is(err, io.EOF) {
 			return err

@@ -267,6 +267,9 @@ func processInfo(v *state.View, p *api.Process) api.ProcessInfo {
 		code := o.ExitCode
 		info.Exit = &code
 	}
+	if p.Node == "" && !p.Live() {
+		info.Message += troubles.AfterColon(p.Reason)
+	}
 	if o.State == api.StatePending && info.Message == "" {
 		info.Message = waitingReason(v, p)
 	}

@@ -118,7 +118,10 @@ func TestFailedFirstBuildStays(t *testing.T) {
 }
 
 func TestBuildFindsNoNode(t *testing.T) {
-	r := newRack(t, "node n1", "drain n1", "build", "run 1s")
+	r := newRack(t, "node n1", "drain n1")
+	growth := &pools.Growth{Max: 2, Provider: pools.Command, Program: "/bin/grow", Idle: time.Hour}
+	r.apply(state.SetGrowth{Pool: api.DefaultPool, Growth: growth}) // or the build would fail first
+	r.do("build", "run 1s")
 	r.want()
 	r.skip(6 * time.Minute)
 	r.want("build/shop/shop waiting")
