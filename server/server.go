@@ -303,6 +303,7 @@ func (s *Server) openServices() (err error) {
 		AWSNumber:        s.aws().Number,
 		AWSValues:        s.aws().Values,
 		Panics:           s.knownPanics,
+		Seen:             s.sighting,
 		TestChannel:      s.testChannel,
 		Resolver:         cmp.Or(s.cfg.LookUp, domains.NewResolver(s.cfg.Resolver)),
 		DialGit:          s.cfg.DialGit,

@@ -17,6 +17,7 @@ import (
 	"slipway/server/auth"
 	"slipway/server/peers/forward"
 	"slipway/server/term"
+	"slipway/server/troubles"
 )
 
 const (
@@ -118,7 +119,10 @@ func (s *Server) followTrust(ctx context.Context) error {
 	}
 	issuer, trusts := s.identity.Holds()
 	h := state.Holding{Machine: "server/" + s.identity.Name().ID, Issuer: issuer, Trusts: trusts}
-	if known, ok := v.Holding(h.Machine); ok && known.Equal(&h) {
+	from, until := s.identity.Life()
+	s.guard.Saw(h.Machine, from, until)
+	// While its renewal is due, the report shows the certificate to the leader, which warns if that lasts.
+	if known, ok := v.Holding(h.Machine); ok && known.Equal(&h) && !s.identity.Due(time.Now()) {
 		return nil
 	}
 	if s.store.IsLeader() {
@@ -214,4 +218,9 @@ func (s *Server) closeStaleConns(next http.Handler) http.Handler {
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+// sighting returns what this server has seen of a token, or of a machine's certificate.
+func (s *Server) sighting(name string) troubles.Sighting {
+	return troubles.Sighting(s.guard.Seen(name))
 }

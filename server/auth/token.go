@@ -134,6 +134,7 @@ type Guard struct {
 	store Store
 	now   func() time.Time
 	check func(tls.ConnectionState) error // see Check; nil checks nothing
+	seen  sightings
 }
 
 // NewGuard returns a Guard over the tokens in store.
@@ -177,6 +178,9 @@ func (g *Guard) browser(v *state.View, p *state.Pass) (Identity, error) {
 
 // owner returns the owner of a token, unless it has expired.
 func (g *Guard) owner(t *state.Token) (Identity, error) {
+	if !t.Expires.IsZero() && t.Person == nil && t.Job == nil {
+		g.Saw(t.ID, t.Created, t.Expires)
+	}
 	if !t.Expires.IsZero() && !g.now().Before(t.Expires) {
 		return Identity{}, expired(t)
 	}
@@ -201,16 +205,19 @@ func (g *Guard) IdentifyMachine(s tls.ConnectionState) (Identity, error) {
 			return Identity{}, api.Errorf(api.CodeDenied, "the certificate of %s is no longer valid: %w", name, err)
 		}
 	}
+	leaf := s.PeerCertificates[0]
 	if name.Role == machine.RoleServer {
 		if g.store.View().ServerRemoved(name.ID) {
 			return Identity{}, ServerRemoved(name.ID)
 		}
+		g.Saw("server/"+name.ID, leaf.NotBefore, leaf.NotAfter)
 		return Identity{Name: "server/" + name.ID, Role: RoleServer}, nil
 	}
 	if g.removed(name) {
 		return Identity{}, api.Errorf(api.CodeDenied,
 			"node %s was removed from the rack; to let the machine join anew, empty the data directory of its agent and start it with a join token", name.ID)
 	}
+	g.Saw("node/"+name.ID, leaf.NotBefore, leaf.NotAfter)
 	return Identity{Name: "node/" + name.ID, Role: RoleNode}, nil
 }
 

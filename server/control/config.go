@@ -214,6 +214,8 @@ type Config struct {
 	TestChannel func(ctx context.Context, c *state.Channel, author string) error
 	// Resolver says where the domains of apps lead. Nil looks up nothing.
 	Resolver domains.Resolver
+	// Seen returns the use of a token by its ID, or of the certificate of "node/<id>" or "server/<id>". It may be nil.
+	Seen func(name string) troubles.Sighting
 	// Panics returns the recovered panics of each server, by ID. It may be nil.
 	Panics func() map[string]troubles.Panics
 }

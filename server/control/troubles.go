@@ -66,7 +66,7 @@ func (s *Server) Troubles(v *state.View, app api.AppName) ([]api.Trouble, error)
 	w := &s.troubleWatch
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	in.Failing = w.failing
+	in.Failing, in.Seen = w.failing, s.cfg.Seen
 	if in.Leader, in.Drains, in.Memo = w.leader, w.drains, &w.memo; in.Leader.IsZero() {
 		in.Leader = in.Now // its term is just beginning
 	}
@@ -100,7 +100,9 @@ func (w *troubleWatch) date(list []api.Trouble, app api.AppName, now time.Time) 
 // target of a drain or a channel answers may be secret, so only admins get it.
 func (s *Server) visibleTroubles(ctx context.Context, v *state.View, app api.AppName) ([]api.Trouble, error) {
 	list, err := s.Troubles(v, app)
-	list = slices.DeleteFunc(list, func(t api.Trouble) bool { return !s.cfg.Callers.Visible(ctx, t.App) })
+	list = slices.DeleteFunc(list, func(t api.Trouble) bool {
+		return !s.cfg.Callers.Visible(ctx, t.App) || t.Reason == troubles.ReasonTokenExpires && !s.cfg.Callers.IsAdmin(ctx)
+	})
 	for i := range list {
 		switch t := &list[i]; {
 		case s.cfg.Callers.IsAdmin(ctx):

@@ -106,7 +106,7 @@ func (s *search) certificates(a *api.App) {
 	}
 }
 
-// otherHosts returns the addresses and added names of an app that have got a certificate from a CA. To have none is no
+// otherHosts returns the addresses and added names of an app that have a certificate. To have none is no
 // trouble for them: customers set their DNS records when they like.
 func (index certificateIndex) otherHosts(v *state.View, a *api.App, now time.Time) []string {
 	r, ok := v.Release(a.Release)
@@ -119,7 +119,8 @@ func (index certificateIndex) otherHosts(v *state.View, a *api.App, now time.Tim
 	}
 	return slices.DeleteFunc(hosts, func(host string) bool {
 		c := index.best(host, now)
-		return c == nil || !c.Automatic || slices.Contains(own, host) || !v.ServesHost(a.Name, host)
+		ofRack := strings.HasSuffix(host, "."+v.Rack().Domain) // rackHosts has these, if they are imported
+		return c == nil || !c.Automatic && ofRack || slices.Contains(own, host) || !v.ServesHost(a.Name, host)
 	})
 }
 

@@ -24,6 +24,8 @@ type Input struct {
 	Drains []Drain
 	// Failing has the routes whose requests fail; see JudgeRequests.
 	Failing map[api.AppName][]FailingRoute
+	// Seen returns the use of a token by its ID, or of the certificate of "node/<id>" or "server/<id>". It may be nil.
+	Seen func(name string) Sighting
 	// Login is what the login provider has answered last.
 	Login LoginOutage
 	// Capped has the services that autoscaling cannot give the copies that they need.
@@ -44,6 +46,9 @@ var ofRack = []func(*search){
 	(*search).addresses,
 	(*search).upgrade,
 	(*search).rackCertificates,
+	(*search).authority,
+	(*search).machineCertificates,
+	(*search).tokens,
 	(*search).rackDrains,
 	(*search).rackChannels,
 	(*search).logins,
@@ -64,6 +69,7 @@ var ofApp = []func(*search, *api.App){
 	(*search).archives,
 	(*search).volumeBackups,
 	(*search).certificates,
+	(*search).databaseCertificates,
 	(*search).builds,
 	(*search).git,
 	(*search).deployments,
@@ -88,6 +94,9 @@ type search struct {
 
 	oversized map[api.AppName][]oversized       // nil until it is needed
 	exposed   map[api.ServiceKey][]*api.Process // see onFaultyNodes
+
+	acted    map[string]time.Time // the last event of each actor; nil until it is needed
+	formerCA time.Time            // when the previous rack CA expires; zero until it is needed
 }
 
 // Find returns what is wrong now: the urgent troubles first, and of those first the ones of the rack.
