@@ -5,15 +5,16 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/waiting"
 )
 
 // A wait goes on for awayMax while the rack does not answer, and asks again after awayPause.
 const (
-	awayMax   = time.Minute
+	awayMax   = waiting.RebootMax
 	awayPause = 500 * time.Millisecond
 )
 
-// Wait is how a client waits for the rack. It outlasts an election, and the restart of a server.
+// Wait is how a client waits for the rack. It outlasts an election, and the reboot of a server.
 type Wait struct {
 	// Every is the time between two looks.
 	Every time.Duration

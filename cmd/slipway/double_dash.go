@@ -18,7 +18,11 @@ func takesCommand(root *cobra.Command, args []string) bool {
 // which therefore cannot run the command afterwards.
 func insertDoubleDash(root *cobra.Command, args []string) []string {
 	c, rest, err := root.Find(args)
-	if err != nil || !takesCommand(root, args) || slices.Contains(args, "--") || c.ParseFlags(rest) == nil {
+	if err != nil || !takesCommand(root, args) || slices.Contains(args, "--") {
+		return args
+	}
+	// In "exec web curl --timeout 5", the flag is curl's.
+	if c.ParseFlags(rest) == nil && !root.PersistentFlags().Changed("timeout") {
 		return args
 	}
 	words := 0

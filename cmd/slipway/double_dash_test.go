@@ -19,6 +19,9 @@ func TestInsertDoubleDash(t *testing.T) {
 		"exec web -- ls -la":                "exec web -- ls -la",
 		"exec web --nonsense":               "exec web --nonsense",
 		"timers run cleanup now --nonsense": "timers run cleanup now --nonsense",
+		"exec web wget --timeout 5":         "exec web -- wget --timeout 5",
+		"exec --timeout 5 web ls":           "exec --timeout 5 web -- ls",
+		"run web ls --timeout 5":            "run web ls --timeout 5",
 		"ps -la":                            "ps -la",
 	} {
 		root := rootCommand(shell.New(strings.NewReader(""), io.Discard, io.Discard, nil))

@@ -33,7 +33,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	s.JSON = s.JSON || asksForJSON(args)
-	err := root.ExecuteContext(ctx)
+	err := s.Execute(ctx, root)
 	s.Close()
 	if e, ok := errors.AsType[*shell.ExitError](err); err == nil || ok && e.Err == nil {
 		return shell.ExitCode(ctx, err)
@@ -92,6 +92,7 @@ func rootCommand(s *shell.Shell) *cobra.Command {
 	flags.StringVarP(&s.RackFlag, "rack", "r", "", "name of the rack (default: $SLIPWAY_RACK, or the current one)")
 	flags.BoolVar(&s.JSON, "json", false, "print JSON instead of tables")
 	flags.StringVar(&s.Reason, "reason", "", "reason for a change, for the audit log (see: slipway events)")
+	s.AddTimeout(root)
 	for flag, what := range map[string]shell.NameKind{"app": shell.AppNames, "rack": shell.RackNames} {
 		complete := s.Completion(what)
 		err := root.RegisterFlagCompletionFunc(flag,

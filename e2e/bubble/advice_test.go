@@ -41,11 +41,12 @@ func (r *rack) tries(line string) (string, error) {
 	root := &cobra.Command{Use: "slipway", SilenceErrors: true, SilenceUsage: true}
 	root.PersistentFlags().StringVarP(&s.AppFlag, "app", "a", "", "")
 	root.AddCommand(commands.New(s).All()...)
+	s.AddTimeout(root)
 	cli.AddRemoveAliases(root)
 	root.SetArgs(strings.Fields(line)[1:])
 	ctx, cancel := context.WithTimeout(r.ctx, 10*time.Minute) // a command that follows something would never end
 	defer cancel()
-	err := errors.Join(root.ExecuteContext(ctx), ctx.Err())
+	err := errors.Join(s.Execute(ctx, root), ctx.Err())
 	r.t.Logf("$ %s\n%s", line, &out)
 	return out.String(), err
 }

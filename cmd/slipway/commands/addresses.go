@@ -108,7 +108,8 @@ func (s CLI) addAddress(ctx context.Context, address string, o client.AddressOpt
 // awaitAddress waits until an address works, or has a problem.
 func (s CLI) awaitAddress(ctx context.Context, rack *client.Client, address string) (e api.Edge, err error) {
 	end, unheard := s.Now().Add(addressMax), 0
-	err = s.Await(ctx, addressEvery, func() (_ bool, err error) {
+	work := rackWork("address setup", "addresses")
+	err = s.Await(ctx, work, addressEvery, func() (_ bool, err error) {
 		e, err = findAddress(ctx, rack, address)
 		switch {
 		case err != nil:

@@ -53,7 +53,8 @@ func (s CLI) backUpApp(
 }
 
 func (s CLI) awaitAppBackup(ctx context.Context, rack *client.Client, b *api.AppBackup) error {
-	return s.Await(ctx, backupEvery, func() (bool, error) {
+	work := operationWork(api.OpBackup, api.OperationID(b.ID))
+	return s.Await(ctx, work, backupEvery, func() (bool, error) {
 		now, err := findAppBackup(ctx, rack, b.App, string(b.ID))
 		if err == nil {
 			*b = now

@@ -133,7 +133,8 @@ func (s CLI) confirmDeletion(ctx context.Context, rack *client.Client, app api.A
 
 // awaitGone waits until an app no longer exists.
 func (s CLI) awaitGone(ctx context.Context, rack *client.Client, app api.AppName) error {
-	return s.Await(ctx, goneEvery, func() (bool, error) {
+	work := stoppingWork(rack, app, "removal")
+	return s.Await(ctx, work, goneEvery, func() (bool, error) {
 		_, err := rack.App(ctx, app)
 		if api.CodeOf(err) == api.CodeNotFound {
 			return true, nil

@@ -39,7 +39,8 @@ func (s CLI) renameApp(ctx context.Context, rack *client.Client, app, to api.App
 		if _, err := rack.RenameApp(ctx, app, to); err != nil {
 			return "", err
 		}
-		return "", s.Await(ctx, 250*time.Millisecond, func() (done bool, err error) {
+		work := stoppingWork(rack, app, "renaming")
+		return "", s.Await(ctx, work, 250*time.Millisecond, func() (done bool, err error) {
 			if info, err = rack.App(ctx, app); api.CodeOf(err) == api.CodeNotFound || api.CodeOf(err) == api.CodeDenied ||
 				err == nil && !info.Created.Equal(before.Created) {
 				info, err = rack.App(ctx, to)

@@ -32,14 +32,7 @@ func (s CLI) followBuild(
 	} else {
 		err = s.watchBuild(ctx, rack, app, &b, func(l api.LogLine) { s.Say("%s", shell.Clean(l.Text)) })
 	}
-	switch {
-	case ctx.Err() != nil && b.Promote:
-		s.printFollowHint("deployment", "deploy --attach", app)
-		return b, ctx.Err()
-	case ctx.Err() != nil:
-		s.printFollowHint("build", "builds logs "+string(b.ID), app)
-		return b, ctx.Err()
-	case err == nil && (!s.brief() || !b.Promote):
+	if err == nil && (!s.brief() || !b.Promote) {
 		s.Say("Build:   %s", b.ID)
 		s.Say("Release: %s", b.Release)
 	}
@@ -88,7 +81,7 @@ func (s CLI) watchBuild(
 	ctx context.Context, rack *client.Client, app api.AppName, b *api.BuildInfo, see func(api.LogLine),
 ) error {
 	printed := 0
-	err := s.Retry(ctx, true, func(heard func()) error {
+	err := s.FollowStream(ctx, buildWork(app, b), true, func(ctx context.Context, heard func()) error {
 		seen := 0
 		err := rack.WatchBuild(ctx, app, b.ID, true, func(lines []api.LogLine) error {
 			heard()

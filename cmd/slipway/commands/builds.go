@@ -104,7 +104,7 @@ func (s CLI) buildLogs(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	return rack.WatchBuild(ctx, app, b.ID, !b.Status.Ended(), func(lines []api.LogLine) error {
+	show := func(lines []api.LogLine) error {
 		for _, l := range lines {
 			if s.JSON {
 				if err := s.PrintJSONLine(l); err != nil {
@@ -117,5 +117,8 @@ func (s CLI) buildLogs(ctx context.Context, id string) error {
 			}
 		}
 		return nil
+	}
+	return s.Follow(ctx, buildWork(app, &b), func(ctx context.Context) error {
+		return rack.WatchBuild(ctx, app, b.ID, !b.Status.Ended(), show)
 	})
 }

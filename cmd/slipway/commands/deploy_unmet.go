@@ -54,7 +54,8 @@ func (s CLI) awaitAnswers(
 	if answered() {
 		return unmet, nil
 	}
-	err := s.Await(ctx, time.Second, func() (bool, error) {
+	work := rackWork("change at AWS", "resources -a "+string(d.App))
+	err := s.Await(ctx, work, time.Second, func() (bool, error) {
 		err := rack.WatchDeployment(ctx, d.App, string(d.ID), func(now api.DeploymentUpdate) error {
 			unmet = now.Unmet
 			return nil

@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"slipway/api"
@@ -20,28 +21,36 @@ import (
 func (s CLI) WatchDeployment(ctx context.Context, rack *client.Client, app api.AppName, id string, idOnly bool) error {
 	board := s.newProgress()
 	var last api.DeploymentUpdate
-	err := s.Retry(ctx, id != "", func(heard func()) error {
+	var drawing sync.Mutex
+	work := deploymentWork(app)
+	work.Say = func(text string) {
+		drawing.Lock()
+		defer drawing.Unlock()
+		board.leave()
+		s.Say("%s", text)
+	}
+	err := s.FollowStream(ctx, work, id != "", func(ctx context.Context, heard func()) error {
 		err := rack.WatchDeployment(ctx, app, id, func(u api.DeploymentUpdate) error {
 			heard()
 			last, id = u, string(u.Deployment.ID)
+			drawing.Lock()
+			defer drawing.Unlock()
 			board.show(u)
 			return nil
 		})
+		drawing.Lock()
+		defer drawing.Unlock()
 		board.leave()
 		if err == nil && !last.Deployment.Status.Ended() {
 			return api.Errorf(api.CodeUnavailable, "the rack ended the stream of deployment %s", id)
 		}
 		return err
 	})
-	if ctx.Err() != nil {
-		s.printFollowHint("deployment", "deploy --attach", app)
-		return ctx.Err()
-	}
-	if err != nil && id == "" {
+	if shell.IsAbandoned(err) || err != nil && id == "" {
 		return err
 	}
 	if err != nil {
-		return fmt.Errorf("%w; the deployment continues, follow it with: slipway deploy --attach -a %s", err, app)
+		return fmt.Errorf("%w; %s", err, work.Then)
 	}
 	defer s.sayWarnings(last.Deployment.Receipt)
 	if last.Deployment.Status != api.DeploySucceeded {
@@ -67,11 +76,6 @@ func (s CLI) sayWarnings(r *api.Receipt) {
 			fmt.Fprintf(s.Err, "WARNING: %s\n", shell.OneLine(text))
 		}
 	}
-}
-
-// printFollowHint tells a user who interrupts the command that the rack continues, and how to follow it again.
-func (s CLI) printFollowHint(what, command string, app api.AppName) {
-	fmt.Fprintf(s.Err, "The %s continues; follow it with: slipway %s -a %s\n", what, command, app)
 }
 
 // nameRelease returns how a message calls a release: by its number on a terminal, and else by its ID.

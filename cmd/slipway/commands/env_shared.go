@@ -127,7 +127,8 @@ func (s CLI) awaitSharedEnv(ctx context.Context, rack *client.Client, team api.T
 		return err
 	}
 	return s.LongStep("Deploying the apps that use "+reference, func(a *shell.Activity) (string, error) {
-		err := s.Await(ctx, 250*time.Millisecond, func() (bool, error) {
+		work := &shell.Work{What: "the rollout of " + reference, Then: shell.Continues("rollout", "env shared")}
+		err := s.Await(ctx, work, 250*time.Millisecond, func() (bool, error) {
 			a.Show(fmt.Sprintf("%d of %d", len(now.Apps)-len(now.Behind), len(now.Apps)))
 			return look()
 		})

@@ -146,7 +146,8 @@ func (s CLI) gitDeployCommand() *cobra.Command {
 // followRun prints each status of a run, and returns an error unless it ends as live.
 func (s CLI) followRun(ctx context.Context, rack *client.Client, run api.GitRun) error {
 	told := ""
-	err := s.Await(ctx, operationEvery, func() (bool, error) {
+	work := appWork(run.App, "deployment", "git runs", "apps cancel")
+	err := s.Await(ctx, work, operationEvery, func() (bool, error) {
 		info, err := connectionOf(ctx, rack, run.App)
 		if err != nil {
 			return false, err

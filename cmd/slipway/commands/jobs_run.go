@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -177,9 +178,13 @@ func (s CLI) waitJob(ctx context.Context, rack *client.Client, j api.JobInfo, ou
 	} else {
 		printed <- nil
 	}
-	err := s.Retry(ctx, true, func(heard func()) (err error) {
+	var last atomic.Pointer[api.JobInfo]
+	work := appWork(app, "job", "jobs wait "+string(id), "jobs cancel "+string(id))
+	work.What, work.Blocked = "job "+string(id), func() string { return blockedJob(last.Load()) }
+	err := s.FollowStream(ctx, work, true, func(ctx context.Context, heard func()) (err error) {
 		j, err = rack.WaitJob(ctx, app, id, func(now api.JobInfo) {
 			heard()
+			last.Store(&now)
 			bar.show(now)
 		})
 		return err
@@ -189,10 +194,7 @@ func (s CLI) waitJob(ctx context.Context, rack *client.Client, j api.JobInfo, ou
 	}
 	lost := <-printed
 	bar.clear()
-	if ctx.Err() != nil {
-		fmt.Fprintf(s.Err, "the job goes on; to stop it: slipway jobs cancel %s -a %s\n", id, app)
-		return ctx.Err()
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 	err = s.endJob(j)
@@ -201,6 +203,14 @@ func (s CLI) waitJob(ctx context.Context, rack *client.Client, j api.JobInfo, ou
 	}
 	fmt.Fprintf(s.Err, "WARNING: the output of job %s is incomplete or altered: %s\n", id, shell.OneLine(lost.Error()))
 	return cmp.Or[error](err, &shell.ExitError{Code: shell.ExitFailure})
+}
+
+// blockedJob says why no node can ever take the tasks of a job; "" if they run or wait their turn. j may be nil.
+func blockedJob(j *api.JobInfo) string {
+	if j == nil || j.Running > 0 || j.Wait.Kind != api.WaitNode {
+		return ""
+	}
+	return fmt.Sprintf("job %s: %s", j.ID, j.Wait.Text)
 }
 
 // endJob prints the result of a job, and returns it as an error unless it has succeeded.

@@ -113,7 +113,8 @@ const rulesTries, rulesPause = 40, 250 * time.Millisecond
 // awaitRules waits until all nodes enforce the newest rules.
 func (s CLI) awaitRules(ctx context.Context, rack *client.Client) (n api.Network, err error) {
 	tries := 0
-	err = s.Await(ctx, rulesPause, func() (_ bool, err error) {
+	work := rackWork("network change", "network")
+	err = s.Await(ctx, work, rulesPause, func() (_ bool, err error) {
 		if n, err = rack.Network(ctx, ""); err != nil || len(n.Behind) == 0 {
 			return err == nil, err
 		}

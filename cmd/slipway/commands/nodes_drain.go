@@ -206,14 +206,21 @@ func copiesHave(copies int) string {
 func (w *drainWatch) await(ctx context.Context) error {
 	s, n := w.s, w.info.Node
 	w.running = w.leaving(w.info.Processes)
-	err := s.Await(ctx, drainEvery, func() (bool, error) { return w.poll(ctx) })
-	if ctx.Err() != nil {
-		fmt.Fprintf(s.Err,
-			"The drain continues; follow it with: slipway nodes drain %s; cancel it with: slipway nodes uncordon %s\n", n.ID,
-			n.ID)
-		return ctx.Err()
+	work := &shell.Work{
+		What: "the drain of node " + n.Name, Then: shell.Continues("drain", "nodes drain "+string(n.ID)),
+		Cancel: "nodes uncordon " + string(n.ID), Blocked: w.blocked,
 	}
-	return err
+	return s.Await(ctx, work, drainEvery, func() (bool, error) { return w.poll(ctx) })
+}
+
+// blocked says why the drain cannot finish, once only copies are left that fit on no other node.
+func (w *drainWatch) blocked() string {
+	i := slices.IndexFunc(w.plan.Moves, func(m api.DrainMove) bool { return m.Wait != "" && !m.Stays })
+	if i < 0 || w.plan.Leaving() != "" || w.s.Now().Sub(w.left) < drainReasonDelay {
+		return ""
+	}
+	m := w.plan.Moves[i]
+	return fmt.Sprintf("%s/%s cannot leave node %s: %s", m.App, m.Service, w.info.Node.Name, m.Wait)
 }
 
 // drainWatch prints the progress of a drain.
@@ -225,6 +232,7 @@ type drainWatch struct {
 	running map[api.ProcessID]api.ProcessInfo
 	printed map[string]bool // reasons already printed
 	changed time.Time       // time of the last change, or the last explain
+	left    time.Time       // when a process last left
 }
 
 // poll checks the node once, and reports whether all have left that can.
@@ -239,7 +247,7 @@ func (w *drainWatch) poll(ctx context.Context) (bool, error) {
 	there := w.leaving(info.Processes)
 	for _, id := range slices.Sorted(maps.Keys(w.running)) {
 		if p := w.running[id]; there[id].ID == "" {
-			w.changed = w.s.Now()
+			w.changed, w.left = w.s.Now(), w.s.Now()
 			if p.Kind != api.KindPurge {
 				w.s.Say("%s/%s %s has left, %d to go", p.App, p.Service, id, len(there))
 			}

@@ -156,7 +156,8 @@ func (s CLI) awaitOperation(ctx context.Context, rack *client.Client, op *api.Op
 func (s CLI) followOperation(
 	ctx context.Context, rack *client.Client, op *api.Operation, line *shell.Activity, enough func() bool,
 ) error {
-	err := s.Await(ctx, operationEvery, func() (bool, error) {
+	work := operationWork(cmp.Or(op.Kind, "operation"), op.ID)
+	return s.Await(ctx, work, operationEvery, func() (bool, error) {
 		now, err := rack.Operation(ctx, op.App, op.ID)
 		if err != nil {
 			return false, err
@@ -168,11 +169,6 @@ func (s CLI) followOperation(
 		line.Show(progressOf(op))
 		return op.Status.Ended() || enough != nil && enough(), nil
 	})
-	if code := api.CodeOf(err); ctx.Err() != nil || code == api.CodeUnavailable || code == api.CodeNotLeader {
-		line.Show("")
-		fmt.Fprintf(s.Err, "The %s continues; follow it with: slipway operations watch %s\n", op.Kind, op.ID)
-	}
-	return err
 }
 
 // awaitChange waits for the restore, upgrade or move of a record, and returns the record then. A rack before format 13

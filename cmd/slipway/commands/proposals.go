@@ -172,7 +172,8 @@ func (s CLI) followProposal(
 ) error {
 	var p api.Proposal
 	said := ""
-	err := s.Await(ctx, proposalPoll, func() (_ bool, err error) {
+	work := proposalWork(app, "proposal", id)
+	err := s.Await(ctx, work, proposalPoll, func() (_ bool, err error) {
 		if p, err = rack.Proposal(ctx, app, id, false); err != nil {
 			return false, err
 		}
@@ -188,9 +189,6 @@ func (s CLI) followProposal(
 		return false, nil
 	})
 	if err != nil {
-		if ctx.Err() != nil {
-			s.printFollowHint("proposal", "proposals info "+string(id), app)
-		}
 		return err
 	}
 	if err := p.Unfinished(); err != nil {

@@ -31,7 +31,8 @@ func (s CLI) proposeUpdate(ctx context.Context) error {
 		return err
 	}
 	id, said := p.ID, ""
-	err = s.Await(ctx, proposalPoll, func() (_ bool, err error) {
+	work := proposalWork(app, "trial", id)
+	err = s.Await(ctx, work, proposalPoll, func() (_ bool, err error) {
 		if p, err = rack.Proposal(ctx, app, id, false); err != nil || !p.Closed(api.GateTrial) {
 			return true, err
 		}
@@ -42,9 +43,6 @@ func (s CLI) proposeUpdate(ctx context.Context) error {
 		return false, nil
 	})
 	switch {
-	case ctx.Err() != nil:
-		s.printFollowHint("trial", "proposals info "+string(id), app)
-		return ctx.Err()
 	case err != nil:
 		return err
 	case p.Status == api.ProposalNeedless:

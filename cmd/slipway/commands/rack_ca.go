@@ -115,10 +115,29 @@ func pendingMachines(all []api.Authority) (out []api.Laggard) {
 	return out
 }
 
+// pendingIDs returns the IDs of the pending machines whose names have a prefix.
+func pendingIDs(all []api.Authority, prefix string) (ids []string) {
+	for _, l := range pendingMachines(all) {
+		if id, ok := strings.CutPrefix(l.Machine, prefix); ok {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
 // awaitRotation waits until only one CA is left, and prints what it waits for whenever that changes.
 func (s CLI) awaitRotation(ctx context.Context, rack *client.Client) (all []api.Authority, err error) {
 	told := ""
-	err = s.Await(ctx, rotateEvery, func() (_ bool, err error) {
+	work := rackWork("CA rotation", "rack ca")
+	work.Then += "; to finish without the missing machines: slipway rack ca rotate --force"
+	work.Nodes = func(context.Context) []string { return pendingIDs(all, "node/") }
+	work.Blocked = func() string {
+		if len(pendingIDs(all, "server/")) == 0 {
+			return ""
+		}
+		return "gave up " + rotationStatus(all)
+	}
+	err = s.Await(ctx, work, rotateEvery, func() (_ bool, err error) {
 		if all, err = rack.Authorities(ctx); err != nil || len(all) < 2 {
 			return err == nil, err
 		}

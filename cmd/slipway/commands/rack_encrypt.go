@@ -107,7 +107,8 @@ func (s CLI) switchEncryption(
 	}
 	s.Say("Switching the nodes")
 	end, lasted := time.Now().Add(limit), map[string]time.Duration{}
-	err = s.Await(ctx, encryptEvery, func() (_ bool, err error) {
+	work := rackWork("encryption change", "rack encrypt")
+	err = s.Await(ctx, work, encryptEvery, func() (_ bool, err error) {
 		switch e, err = rack.Encryption(ctx); {
 		case err != nil:
 			return false, err

@@ -154,7 +154,7 @@ func (s CLI) createSharedCommand() *cobra.Command {
 				return err
 			}
 			if err := s.awaitShared(ctx, rack, app, b); err != nil {
-				if ctx.Err() != nil {
+				if ctx.Err() != nil || shell.IsAbandoned(err) {
 					return err
 				}
 				return fmt.Errorf("%w; to start again, first run: slipway rack resources remove %s", err, app)

@@ -57,7 +57,8 @@ func (s CLI) awaitBackup(
 		if b, err = begin(); err != nil {
 			return "", err
 		}
-		err := s.Await(ctx, backupEvery, func() (bool, error) {
+		work := operationWork(api.OpBackup, api.OperationID(b.ID))
+		err := s.Await(ctx, work, backupEvery, func() (bool, error) {
 			now, err := findBackup(ctx, rack, app, b.ID)
 			if err == nil {
 				b = now

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"slipway/api"
+	"slipway/api/client"
 	"slipway/api/managed"
 	"slipway/cmd/slipway/shell"
 )
@@ -65,7 +66,15 @@ func (s CLI) moveResource(ctx context.Context, name api.ResourceName, to string,
 			return err
 		}
 	}
-	done, err := rack.Move(ctx, app, name, to, s.Step)
+	var done client.Moved
+	work := &shell.Work{
+		What: "the move of " + string(name),
+		Then: "the rack undoes an unfinished move; see: slipway resources -a " + string(app),
+	}
+	err = s.Follow(ctx, work, func(ctx context.Context) (err error) {
+		done, err = rack.Move(ctx, app, name, to, s.Step)
+		return err
+	})
 	if err != nil {
 		return err
 	}

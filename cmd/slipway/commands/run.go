@@ -60,7 +60,8 @@ func (s CLI) runCommand() *cobra.Command {
 	c.Flags().BoolVarP(&r.Detach, "detach", "d", false,
 		"do not wait for the process; it runs until it exits or reaches its timeout")
 	c.Flags().StringVar(&r.Release, "release", "", "use this release instead of the active one")
-	c.Flags().VarP(&timeout, "timeout", "t", "how long the process may run; a plain number means seconds")
+	c.Flags().VarP(&timeout, "timeout", "t",
+		"how long the process may run, and how long it may wait for a node; a plain number means seconds")
 	return c
 }
 
@@ -71,7 +72,8 @@ const KilledCode = 128 + 9
 func (s CLI) printKillReason(ctx context.Context, rack *client.Client, app api.AppName, id api.ProcessID) {
 	ctx, cancel := context.WithTimeout(ctx, reportMax)
 	defer cancel()
-	_ = s.Await(ctx, nodeEvery, func() (bool, error) { // after an error, the exit code has to be enough
+	work := oneOffWork(id)
+	_ = s.Await(ctx, work, nodeEvery, func() (bool, error) { // after an error, the exit code has to be enough
 		p, err := rack.Process(ctx, app, id)
 		known := p.Message != "" && !p.Ended.IsZero()
 		if known {
@@ -115,7 +117,7 @@ const (
 	reportMax   = 3 * time.Second // until the node reports why a process ended
 )
 
-// awaitNode waits until a one-off has a node, and prints what it waits for. If ctx ends first, it stops the one-off,
+// awaitNode waits until a one-off has a node, and prints what it waits for. If it gives up, it stops the one-off,
 // which would otherwise start later with nobody attached.
 func (s CLI) awaitNode(ctx context.Context, rack *client.Client, app api.AppName, p api.ProcessInfo) error {
 	pending := api.StatePending.String()
@@ -123,8 +125,13 @@ func (s CLI) awaitNode(ctx context.Context, rack *client.Client, app api.AppName
 		return nil
 	}
 	began, told := s.Now(), ""
-	err := s.Await(ctx, nodeEvery, func() (bool, error) {
+	work := oneOffWork(p.ID)
+	err := s.Await(ctx, work, nodeEvery, func() (bool, error) {
 		now, err := rack.Process(ctx, app, p.ID)
+		if err == nil && now.Node == "" && !now.Ended.IsZero() {
+			return true, api.Errorf(api.CodeConflict, "process %s will not run: %s", p.ID, now.Message).
+				Because(api.ReasonNotPlaced)
+		}
 		if err != nil || now.Status != pending {
 			return err == nil, err
 		}
@@ -135,13 +142,14 @@ func (s CLI) awaitNode(ctx context.Context, rack *client.Client, app api.AppName
 		}
 		return false, nil
 	})
-	if err == nil || ctx.Err() == nil {
+	if !shell.IsAbandoned(err) {
 		return err
 	}
 	leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 	defer cancel()
-	if err := rack.StopProcess(leaving, app, p.ID); err != nil {
-		return fmt.Errorf("stop process %s after the connection ended: %w", p.ID, err)
+	if failed := rack.StopProcess(leaving, app, p.ID); failed != nil {
+		work.Then = fmt.Sprintf("the process could not be stopped (%s)", failed)
+		work.Cancel = fmt.Sprintf("ps stop %s -a %s", p.ID, app)
 	}
-	return ctx.Err()
+	return err
 }

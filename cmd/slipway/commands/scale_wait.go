@@ -8,13 +8,14 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
 )
 
 // The polling interval and the timeouts for awaitConverged.
 const (
 	convergeEvery = 200 * time.Millisecond
 	noRoomMax     = 5 * time.Second // for a copy that no node has room for
-	convergeMax   = 5 * time.Minute
+	convergeMax   = 5 * time.Minute // without progress, unless --timeout is given
 	convergeHint  = "the rack keeps trying; see: slipway why %s -a %s"
 )
 
@@ -23,25 +24,27 @@ const (
 func (s CLI) awaitConverged(
 	ctx context.Context, rack *client.Client, app api.AppName, only api.ServiceName, old map[api.ProcessID]bool,
 ) error {
-	began, waits := s.Now(), map[api.ServiceName]time.Time{}
-	return s.Await(ctx, convergeEvery, func() (bool, error) {
+	began, blocked := s.Now(), ""
+	work := &shell.Work{
+		What: "the copies of " + string(app), Then: "the rack keeps trying; see: slipway ps -a " + string(app),
+		Blocked: func() string { return blocked }, StuckMax: noRoomMax,
+	}
+	most := map[api.ServiceName]int{}
+	return s.Await(ctx, work, convergeEvery, func() (bool, error) {
 		missing, err := s.unconverged(ctx, rack, app, only, old)
 		if err != nil || missing == nil {
 			return err == nil, err
 		}
-		if missing.Waiting == "" {
-			clear(waits)
-		} else if waits[missing.Name].IsZero() {
-			waits[missing.Name] = s.Now()
+		if missing.Ready > most[missing.Name] {
+			began, most[missing.Name] = s.Now(), missing.Ready
 		}
-		then := fmt.Sprintf(convergeHint, missing.Name, app)
-		switch since := waits[missing.Name]; {
-		case !since.IsZero() && s.Now().Sub(since) > noRoomMax:
-			return true, api.Errorf(api.CodeConflict, "%s: %d of %d ready: %s; %s", missing.Name, missing.Ready,
-				missing.Count, missing.Waiting, then)
-		case s.Now().Sub(began) > convergeMax:
-			return true, fmt.Errorf("%s: %d of %d ready after %s; %s", missing.Name, missing.Ready, missing.Count,
-				convergeMax, then)
+		ready := fmt.Sprintf("%s: %d of %d ready", missing.Name, missing.Ready, missing.Count)
+		blocked, work.Then = prefixed(ready+": ", missing.Waiting), fmt.Sprintf(convergeHint, missing.Name, app)
+		if blocked != "" { // Await limits this time
+			began = began.Add(convergeEvery)
+		}
+		if s.Timeout == 0 && s.Now().Sub(began) > convergeMax {
+			return true, fmt.Errorf("%s after %s; %s", ready, convergeMax, work.Then)
 		}
 		return false, nil
 	})
@@ -61,15 +64,20 @@ func (s CLI) unconverged(
 		return nil, err
 	}
 	live, stays := map[api.ServiceName]int{}, map[api.ServiceName]bool{}
+	leaving := map[api.ServiceName]bool{}
 	for _, p := range processes {
 		if p.Kind == api.KindService {
 			live[p.Service]++
+			leaving[p.Service] = leaving[p.Service] || p.Status == "draining" || p.Status == api.StateStopping.String()
 			stays[p.Service] = stays[p.Service] || old[p.ID]
 		}
 	}
 	for i, v := range services {
 		if only != "" && v.Name != only {
 			continue
+		}
+		if leaving[v.Name] { // its successor only waits for its turn
+			services[i].Waiting = ""
 		}
 		if stays[v.Name] || v.Ready != v.Count || live[v.Name] != v.Count {
 			return &services[i], nil

@@ -159,7 +159,8 @@ func (t *testResources) awaitRunning(ctx context.Context, p api.ProcessInfo) (ap
 	if err := New(t.Shell).awaitNode(ctx, t.rack, t.app, p); err != nil {
 		return p, err
 	}
-	err := t.Await(ctx, nodeEvery, func() (bool, error) {
+	work := oneOffWork(p.ID)
+	err := t.Await(ctx, work, nodeEvery, func() (bool, error) {
 		now, err := t.rack.Process(ctx, t.app, p.ID)
 		if err != nil {
 			return false, err

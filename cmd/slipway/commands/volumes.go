@@ -318,7 +318,11 @@ func (s CLI) awaitVolume(
 	ctx context.Context, rack *client.Client, r *api.VolumeRecord, more func(*api.VolumeStatus) (bool, error),
 ) (now api.VolumeStatus, err error) {
 	told := ""
-	err = s.Await(ctx, backupEvery, func() (bool, error) {
+	work := appWork(r.App, "data operation", "operations", "")
+	if r.Password != nil && r.Replication == nil { // other operations can do without the node, or fail by themselves
+		work.Nodes = func(context.Context) []string { return []string{string(now.Current.Node)} }
+	}
+	err = s.Await(ctx, work, backupEvery, func() (bool, error) {
 		all, err := rack.VolumeRecords(ctx, r.App)
 		if err != nil {
 			return false, err

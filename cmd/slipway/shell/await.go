@@ -1,19 +1,10 @@
 package shell
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"os"
-	"time"
-
-	"slipway/api/client"
 )
-
-// Await calls look until that is done or fails. It outlasts an election, and says so.
-func (s *Shell) Await(ctx context.Context, every time.Duration, look func() (done bool, err error)) error {
-	return client.Wait{Every: every, Away: s.sayAway}.Until(ctx, look)
-}
 
 func (s *Shell) sayAway(err error) { fmt.Fprintf(s.Err, "%s; trying again\n", OneLine(err.Error())) }
 

@@ -32,7 +32,7 @@ Exit codes:
   1    failed
   2    the command line is wrong
   3    conflict: the current state does not allow it, or there is no room; what-if and why-not: it does not fit;
-       status: something is wrong
+       status: something is wrong; or the command gave up waiting, or reached its --timeout
   4    not found
   5    denied
   6    the rack does not answer

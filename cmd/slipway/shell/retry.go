@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/waiting"
 )
 
 // Retry runs follow, which streams something from the rack, and retries while the rack is unavailable, for example
@@ -15,7 +16,7 @@ func (s *Shell) Retry(ctx context.Context, known bool, follow func(heard func())
 	for {
 		began := s.Now()
 		err := follow(func() { known, lost = true, time.Time{} })
-		if s.Now().Sub(began) > retryMax {
+		if s.Now().Sub(began) > connectedMin {
 			lost = time.Time{} // connected, but nothing was sent
 		}
 		code := api.CodeOf(err)
@@ -26,7 +27,7 @@ func (s *Shell) Retry(ctx context.Context, known bool, follow func(heard func())
 			lost = s.Now()
 			s.sayAway(err)
 		}
-		if s.Now().Sub(lost) > retryMax {
+		if s.Now().Sub(lost) > waiting.RebootMax {
 			return err
 		}
 		select {
@@ -37,8 +38,8 @@ func (s *Shell) Retry(ctx context.Context, known bool, follow func(heard func())
 	}
 }
 
-// How long Retry keeps trying after the rack became unavailable, and the pause between two attempts.
+// An attempt that lasts longer than connectedMin had reached the rack. retryPause is the time between two attempts.
 const (
-	retryMax   = time.Minute
-	retryPause = 500 * time.Millisecond
+	connectedMin = time.Minute
+	retryPause   = 500 * time.Millisecond
 )

@@ -28,6 +28,8 @@ type Shell struct {
 	AppFlag, RackFlag string
 	Reason            string
 	JSON              bool
+	// Timeout is the limit of the whole command; 0 for none.
+	Timeout time.Duration
 	// Version is the version of this program.
 	Version string
 	// Quiet moves progress to standard error, for commands that print one ID.
