@@ -67,7 +67,8 @@ func replaceToken(token *state.Token) string {
 			name = name[:at]
 		}
 	}
-	words := []string{"tokens", "create", fmt.Sprintf("%.54s%s", name, token.Expires.Format(suffix)), "--role", token.Role}
+	name = fmt.Sprintf("%.54s%s", name, token.Expires.Format(suffix))
+	var words []string
 	for _, app := range token.Apps {
 		words = append(words, "--app", string(app))
 	}
@@ -86,5 +87,6 @@ func replaceToken(token *state.Token) string {
 		}
 	}
 	days := token.Expires.Sub(token.Created).Hours() / 24
-	return command("", append(words, "--expires", fmt.Sprintf("%.0fd", days))...)
+	words = append(words, "--expires", fmt.Sprintf("%.0fd", days))
+	return command("", "tokens", "create", name, "--role", token.Role) + arguments(words)
 }

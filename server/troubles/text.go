@@ -16,15 +16,20 @@ const (
 
 // command returns a command line of the CLI, for an app or for the rack. It quotes what a shell would change.
 func command(app api.AppName, words ...string) string {
-	line := "slipway"
+	line := "slipway" + arguments(words)
+	if app != "" {
+		line += " -a " + string(app)
+	}
+	return line
+}
+
+// arguments returns words for the end of a command line, each after a space.
+func arguments(words []string) (line string) {
 	for _, w := range words {
 		if strings.ContainsFunc(w, special) || w == "" {
 			w = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
 		}
 		line += " " + w
-	}
-	if app != "" {
-		line += " -a " + string(app)
 	}
 	return line
 }
