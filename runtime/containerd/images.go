@@ -17,6 +17,7 @@ import (
 	"github.com/containerd/containerd/v2/core/remotes/docker"
 	remoteerrors "github.com/containerd/containerd/v2/core/remotes/errors"
 	"github.com/containerd/errdefs"
+	"github.com/opencontainers/go-digest"
 	"github.com/opencontainers/image-spec/identity"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
@@ -178,7 +179,8 @@ func (e *Engine) Image(ctx context.Context, ref string) (runtime.ImageInfo, erro
 // description is the metadata of an image. It belongs to the digest, so it never changes.
 type description struct {
 	info   runtime.ImageInfo
-	layers string // snapshot of all its layers, if it is unpacked
+	layers string          // snapshot of all its layers, if it is unpacked
+	chain  []digest.Digest // snapshot of each layer
 	files  *findings
 }
 
@@ -216,6 +218,7 @@ func (e *Engine) description(ctx context.Context, img client.Image) (description
 		return description{}, fmt.Errorf("layers of image %s: %w", img.Name(), classify(err))
 	}
 	d := description{info: info, layers: identity.ChainID(layers).String(), files: &findings{}}
+	d.chain = identity.ChainIDs(slices.Clone(layers))
 	e.described.Store(key, d)
 	return d, nil
 }
@@ -266,13 +269,13 @@ func (e *Engine) ListImages(ctx context.Context) ([]runtime.ImageInfo, error) {
 	return out, nil
 }
 
-// RemoveImage removes an image.
+// RemoveImage removes an image, and returns when its disk space is free.
 func (e *Engine) RemoveImage(ctx context.Context, ref string) error {
 	e.images.Delete(ref)
 	if img, err := e.client.ImageService().Get(ctx, ref); err == nil {
 		e.described.Delete(img.Target.Digest)
 	}
-	if err := ignoreNotFound(e.client.ImageService().Delete(ctx, ref)); err != nil {
+	if err := ignoreNotFound(e.client.ImageService().Delete(ctx, ref, images.SynchronousDelete())); err != nil {
 		return fmt.Errorf("remove image %s: %w", ref, classify(err))
 	}
 	return nil

@@ -35,6 +35,23 @@ func (e *Engine) LayerUsage(ctx context.Context, id api.ProcessID) (size api.Byt
 	return api.Bytes(u.Size), u.Inodes, nil
 }
 
+// ImageLayers returns the disk space of each layer of an image, by its snapshot. The daemon has recorded these sizes.
+func (e *Engine) ImageLayers(ctx context.Context, ref string) (map[string]api.Bytes, error) {
+	d, err := e.image(ctx, ref)
+	if err != nil {
+		return nil, err
+	}
+	sizes := map[string]api.Bytes{}
+	for _, id := range d.chain {
+		u, err := e.client.SnapshotService(snapshotter).Usage(ctx, id.String())
+		if err != nil {
+			return nil, fmt.Errorf("size of image %s: %w", ref, classify(err))
+		}
+		sizes[id.String()] = api.Bytes(u.Size)
+	}
+	return sizes, nil
+}
+
 // LayerDirs returns the directory with what a container has written to its own file system, and those of its image.
 func (e *Engine) LayerDirs(ctx context.Context, id api.ProcessID) (written string, image []string, err error) {
 	mounts, err := e.client.SnapshotService(snapshotter).Mounts(ctx, string(id))
