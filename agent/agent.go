@@ -67,7 +67,7 @@ type Config struct {
 	// DiskTotal is the size of the file system that has Node.Capacity.Disk free now. If it is 0, Node.Capacity.Disk is
 	// the capacity.
 	DiskTotal api.Bytes
-	Disks     Disks // without Fullest, nothing is measured
+	Disks     Disks
 	Runtime   runtime.Runtime
 	// Restart has a function for each part that the agent may restart when it hangs.
 	Restart map[api.NodePart]func() error
@@ -136,6 +136,9 @@ type Agent struct {
 
 	conditions conditions
 	writes     diskWrites
+	space      spaceKeeper
+	survey     atomic.Pointer[diskSurvey]
+	pins       *imagePins
 
 	reports      *reports
 	tables       chan []byte                      // newest route table; capacity 1
@@ -146,12 +149,11 @@ type Agent struct {
 	routerStale  chan struct{}                    // capacity 1: the router serves an older table than it was given
 	pathsChanged chan struct{}                    // capacity 1: other nodes may be out of reach
 	crowded      chan struct{}                    // capacity 1: the disk is nearly full
-	prune        chan struct{}                    // capacity 1: the disk has got fuller, so that unused images go sooner
 	sets         chan api.AssignmentSet
 	faults       chan fault           // newest change of api.AttributeDNSBlocked; capacity 1
 	built        chan newImage        // some new images that processes may need soon
 	announced    chan *pb.Upcoming    // those of them that the leader does not know yet
-	unused       map[string]time.Time // when each image was first seen unused; only reconcile uses it
+	unused       map[string]time.Time // when each image was first seen unused; only keepSpace uses it
 	// certified holds the certificates that the router has. Only publish uses it.
 	certified map[api.AppName]certified
 	given     map[string]uint64 // versions of the table's certificates that the router has, by ID; as certified
@@ -224,12 +226,14 @@ func New(cfg Config) (*Agent, error) {
 		announced:   make(chan *pb.Upcoming, 8),
 		supervisors: map[api.ProcessID]*supervisor{}, assigned: map[api.ProcessID]api.Assignment{},
 		states: map[api.ProcessID]api.ProcessStatus{}, metrics: newMetrics(),
-		crowded: make(chan struct{}, 1), prune: make(chan struct{}, 1), faults: make(chan fault, 1),
+		crowded: make(chan struct{}, 1), faults: make(chan fault, 1),
 		detach: make(chan struct{}, 1), detached: make(chan struct{}), pathsChanged: make(chan struct{}, 1),
 	}
 	a.strays = &strayKeeper{store: strays.Store(filepath.Join(cfg.Dir, "strays")), dirs: cfg.Disks.LayerDirs, log: cfg.Log}
 	a.files = files.New(files.Config{Dir: filepath.Join(cfg.Dir, "volumes"), Freezer: cfg.Runtime, Users: a.usersOf,
 		Starting: a.isStarting, Pull: a.pull, Strays: a.strays.store})
+	a.space.measured = make(chan []fileSystem, 1)
+	a.pins = newImagePins(cfg.Now)
 	a.leases = newLeaseKeeper(cfg)
 	a.revived = map[string]bool{}
 	a.meter = newMeter(cfg.Runtime, a.running)
@@ -261,11 +265,12 @@ func (a *Agent) Run(ctx context.Context) error {
 	}
 	a.endFileJobs()
 	var wg sync.WaitGroup
-	if a.cfg.Disks.Fullest != nil {
+	if a.cfg.Disks.Measure != nil {
 		a.measureDisk() // for the first heartbeat
 		wg.Go(func() { a.watchDisk(ctx) })
 		wg.Go(func() { a.watchVolumes(ctx) })
 	}
+	wg.Go(func() { a.keepSpace(ctx) })
 	for _, p := range a.vitalProbes() {
 		wg.Go(func() { a.watchPart(ctx, p) })
 	}

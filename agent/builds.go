@@ -51,6 +51,16 @@ func (w *imageBuilder) Build(ctx context.Context, a *api.Assignment) (map[api.Se
 	}, w.builder.Build)
 }
 
+// CacheUse implements buildCache.
+func (w *imageBuilder) CacheUse(ctx context.Context) (api.DiskUse, error) {
+	return w.builder.CacheUse(ctx)
+}
+
+// TrimCache implements buildCache.
+func (w *imageBuilder) TrimCache(ctx context.Context, bytes api.Bytes) error {
+	return w.builder.TrimCache(ctx, bytes)
+}
+
 // fetch streams the source of a build from a server.
 func (w *imageBuilder) fetch(ctx context.Context, digest string) (io.ReadCloser, error) {
 	ctx, cancel := context.WithCancel(ctx)

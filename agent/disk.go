@@ -9,12 +9,23 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/space"
 )
 
 // Disks measures the disks of a node.
 type Disks struct {
-	// Fullest returns the fullest file system of the node, which had the level before.
-	Fullest func(before api.DiskLevel) (*api.Disk, error)
+	// Measure measures the file system of a directory. If it is nil, the node does not watch its disks, and uses
+	// statfs.Measure when a server asks about them.
+	Measure func(dir string) (space.Disk, error)
+	// Inodes counts the inodes of that file system; may be nil.
+	Inodes func(dir string) (all, free int64, err error)
+	// BuildDir holds the build cache; "" for the node's directory.
+	BuildDir string
+	// RackFiles are the files and directories that count as api.DiskRack, besides the agent's store.
+	RackFiles []string
+	Ballast   Ballast
+	// ImageLayers returns the unpacked size of each layer of an image; may be nil.
+	ImageLayers func(ctx context.Context, ref string) (map[string]api.Bytes, error)
 	// Write puts a few bytes on each disk of the node, and waits for that; may be nil.
 	Write func() error
 	// Layer returns what a container has written to its own file system, which is in LayersDir; may be nil.
@@ -59,11 +70,13 @@ func (a *Agent) watchDisk(ctx context.Context) {
 func (a *Agent) measureDisk() bool {
 	last := cmp.Or(a.lastDisk(), &api.Disk{})
 	before := last.Level
-	d, err := a.cfg.Disks.Fullest(before)
+	all, err := a.cfg.Disks.fileSystems(a.cfg.Dir)
 	if err != nil {
 		a.log.Warn("disk not measured", "err", err)
 	}
+	d := fullest(all, before)
 	if d != nil {
+		keepNewest(a.space.measured, all)
 		d.Stalled = a.writes.stalledSince()
 	}
 	a.mu.Lock()
@@ -77,7 +90,6 @@ func (a *Agent) measureDisk() bool {
 	}
 	if d.Level != before && d.Level.AtLeast(api.DiskFilling) {
 		a.log.Warn("disk is "+string(d.Level), "path", d.Path, "use", d.String())
-		keepNewest(a.prune, struct{}{})
 	}
 	return d.Level != before || d.Stalled.IsZero() != last.Stalled.IsZero()
 }

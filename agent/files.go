@@ -28,6 +28,7 @@ func (a *Agent) isStarting(id api.ProcessID) bool {
 
 // pull makes sure that an image is on the node.
 func (a *Agent) pull(ctx context.Context, image api.Image) error {
+	defer a.pins.pin(image.Ref())()
 	_, err := a.cfg.Runtime.Pull(ctx, image.Ref(), nil)
 	return err
 }

@@ -7,6 +7,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/runtime"
 )
 
 // newImage is an image that will probably be deployed. A build on this node has pushed it, or the leader has named it.
@@ -53,7 +54,7 @@ func (a *Agent) pullAhead(ctx context.Context, n newImage) {
 		return
 	}
 	a.spawned.Go(func() {
-		if _, err := a.cfg.Runtime.Pull(ctx, n.image.Ref(), nil); err != nil {
+		if err := a.pull(ctx, n.image); err != nil {
 			a.log.Debug("image not pulled ahead", "image", n.image.Ref(), "err", err) // the process tries again
 		}
 	})
@@ -63,54 +64,60 @@ func (a *Agent) pullAhead(ctx context.Context, n newImage) {
 // it again. The rack's registry keeps it longer.
 const unusedMax = 3 * time.Hour
 
-// unusedFor returns how long an unused image stays on a disk, which may be nil.
-func unusedFor(d *api.Disk) time.Duration {
-	switch {
-	case d == nil || !d.Level.AtLeast(api.DiskFilling):
-		return unusedMax
-	case d.Level == api.DiskFilling:
-		return collectEvery
-	}
-	return 0
-}
-
-// collectImages removes the images that no process of the node has used for unusedFor. The time counts from when this
-// agent first saw them unused, so a restart begins it anew. It runs in the goroutine that starts new processes, so
-// none can begin to use an image meanwhile.
-func (a *Agent) collectImages(ctx context.Context) {
-	used := map[string]bool{}
+// listImages returns the node's images, and which of them a process or a container uses.
+func (a *Agent) listImages(ctx context.Context) (images []runtime.ImageInfo, used map[string]bool, err error) {
+	used = map[string]bool{}
 	for _, as := range a.Assignments() {
 		used[as.Image.Ref()], used[as.InitImage.Ref()] = true, true
 	}
 	containers, err := a.cfg.Runtime.List(ctx)
 	if err != nil {
-		a.log.Warn("images not collected", "err", err)
-		return
+		return nil, nil, err
 	}
 	for _, c := range containers {
 		used[c.Image] = true
 	}
-	images, err := a.cfg.Runtime.ListImages(ctx)
+	images, err = a.cfg.Runtime.ListImages(ctx)
+	return images, used, err
+}
+
+// removeImage removes an image, unless something has begun to use it.
+func (a *Agent) removeImage(ctx context.Context, ref string) error {
+	end, ok := a.pins.beginRemoval(ref)
+	if !ok {
+		return nil
+	}
+	defer end()
+	if err := a.cfg.Runtime.RemoveImage(ctx, ref); err != nil {
+		return err
+	}
+	a.log.Info("image removed", "image", ref)
+	return nil
+}
+
+// collectImages removes the images that no process of the node has used for unusedMax. The time counts from when this
+// agent first saw them unused, so a restart begins it anew.
+func (a *Agent) collectImages(ctx context.Context) {
+	images, used, err := a.listImages(ctx)
 	if err != nil {
 		a.log.Warn("images not collected", "err", err)
 		return
 	}
-	unused, limit := map[string]time.Time{}, unusedFor(a.lastDisk())
+	unused := map[string]time.Time{}
 	for _, image := range images {
+		if used[image.Ref] {
+			continue
+		}
 		since, known := a.unused[image.Ref]
 		if !known {
 			since = a.now()
 		}
-		switch {
-		case used[image.Ref]:
-			continue
-		case a.now().Sub(since) >= limit:
-			if err := a.cfg.Runtime.RemoveImage(ctx, image.Ref); err != nil {
-				a.log.Warn("image not removed", "image", image.Ref, "err", err)
-				break
+		if a.now().Sub(since) >= unusedMax {
+			err := a.removeImage(ctx, image.Ref)
+			if err == nil {
+				continue
 			}
-			a.log.Info("image removed", "image", image.Ref, "unused_since", since)
-			continue
+			a.log.Warn("image not removed", "image", image.Ref, "err", err)
 		}
 		unused[image.Ref] = since
 	}

@@ -78,17 +78,6 @@ func TestImagesGoSomeTimeAfterTheirLastUse(t *testing.T) {
 	have("assigned", "running") // its unused time begins now
 	now = now.Add(unusedMax)
 	have("assigned")
-	for level, wait := range map[api.DiskLevel]time.Duration{api.DiskFilling: collectEvery, api.DiskNearlyFull: 0} {
-		a.disk = &api.Disk{Level: level}
-		if _, err := engine.Pull(t.Context(), image("never").Ref(), nil); err != nil {
-			t.Fatal(err)
-		}
-		if wait > 0 {
-			have("assigned", "never")
-		}
-		now = now.Add(wait)
-		have("assigned")
-	}
 }
 
 // TestNewImagesArePulledAhead: a node pulls the new image of a service that it runs before a process needs it, but not

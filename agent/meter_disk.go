@@ -1,36 +1,23 @@
 package agent
 
 import (
-	"errors"
-	"fmt"
-	"io/fs"
-
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sys/unix"
 
 	"slipway/api"
+	"slipway/internal/space"
 )
 
-// fullest measures the file systems of some directories, and returns the fullest. Directories that do not exist are
-// left out. before is the level of the last measurement.
-func fullest(dirs []string, before api.DiskLevel) (*api.Disk, error) {
+// fullest returns the fullest of some file systems; nil for none. before is the level of the last measurement.
+func fullest(all []fileSystem, before api.DiskLevel) *api.Disk {
 	var worst *api.Disk
-	for _, dir := range dirs {
-		var st unix.Statfs_t
-		if err := unix.Statfs(dir, &st); errors.Is(err, fs.ErrNotExist) {
-			continue
-		} else if err != nil {
-			return nil, fmt.Errorf("free space of %s: %w", dir, err)
-		}
-		block := api.Bytes(st.Bsize)
-		d := &api.Disk{Path: dir, Size: api.Bytes(st.Blocks-st.Bfree+st.Bavail) * block, Free: api.Bytes(st.Bavail) * block,
-			Inodes: int64(st.Files), FreeInodes: int64(st.Ffree)}
-		d.Level = diskLevel(d, before)
+	for _, f := range all {
+		d := f.describe(before)
 		if worst == nil || !worst.Level.AtLeast(d.Level) || d.Level == worst.Level && d.Percent() > worst.Percent() {
 			worst = d
 		}
 	}
-	return worst, nil
+	return worst
 }
 
 // sameDisk reports whether two paths exist and are on the same file system.
@@ -39,17 +26,8 @@ func sameDisk(a, b string) bool {
 	return unix.Stat(a, &x) == nil && unix.Stat(b, &y) == nil && x.Dev == y.Dev
 }
 
-// limits are the levels, the fullest first. A disk has a level if at most its percent are free, and at most its bytes
-// or inodes: a large disk with a tenth free still has room for many images.
-var limits = []struct {
-	level         api.DiskLevel
-	percent       float64
-	bytes, inodes float64 // 0 for no limit
-}{
-	{api.DiskFull, 1, float64(512 * api.MiB), 10_000},
-	{api.DiskNearlyFull, 10, float64(5 * api.GiB), 200_000},
-	{api.DiskFilling, 20, 0, 0},
-}
+// fillingPercent is the use from which the rack warns of a disk, however large it is.
+const fillingPercent = 80
 
 // leaveFactor is how much more must be free to leave a level than to reach it. So a disk near a limit does not cause
 // an event with each measurement.
@@ -57,20 +35,21 @@ const leaveFactor = 1.2
 
 // diskLevel returns the level of a disk that had the level before.
 func diskLevel(d *api.Disk, before api.DiskLevel) api.DiskLevel {
-	for _, l := range limits {
-		short := func(free, all, most float64) bool {
-			limit := all * l.percent / 100
-			if most > 0 {
-				limit = min(limit, most)
-			}
-			if before.AtLeast(l.level) {
-				limit *= leaveFactor
-			}
-			return all > 0 && free <= limit
+	f := fileSystem{Disk: space.Disk{Size: d.Size, Free: d.Free}, inodes: d.Inodes, freeInodes: d.FreeInodes}
+	reached := func(level api.DiskLevel, free, limit int64) bool {
+		if before.AtLeast(level) {
+			limit = int64(float64(limit) * leaveFactor)
 		}
-		if short(float64(d.Free), float64(d.Size), l.bytes) || short(float64(d.FreeInodes), float64(d.Inodes), l.inodes) {
-			return l.level
-		}
+		return limit > 0 && free <= limit
+	}
+	switch {
+	case reached(api.DiskFull, int64(f.usable()), int64(f.At(space.Full))):
+		return api.DiskFull
+	case reached(api.DiskNearlyFull, int64(f.usable()), int64(f.At(space.NearlyFull))):
+		return api.DiskNearlyFull
+	case reached(api.DiskFilling, int64(d.Free), int64(d.Size)*(100-fillingPercent)/100),
+		reached(api.DiskFilling, d.FreeInodes, d.Inodes/100*(100-fillingPercent)):
+		return api.DiskFilling
 	}
 	return api.DiskFine
 }

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"path/filepath"
 	"testing"
 
 	"slipway/api"
@@ -34,7 +33,8 @@ func TestLevel(t *testing.T) {
 
 func TestFullestLeavesOutWhatDoesNotExist(t *testing.T) {
 	dir := t.TempDir()
-	d, err := fullest([]string{filepath.Join(dir, "volumes"), dir}, "")
+	all, err := new(Disks).fileSystems(dir)
+	d := fullest(all, "")
 	if err != nil || d.Path != dir || d.Size <= 0 || d.Free > d.Size {
 		t.Errorf("%+v, %v", d, err)
 	}

@@ -31,6 +31,7 @@ import (
 	"slipway/internal/history"
 	"slipway/internal/isolation"
 	"slipway/internal/requests"
+	"slipway/internal/space/statfs"
 	"slipway/runtime"
 )
 
@@ -85,6 +86,8 @@ type Options struct {
 	Metrics prometheus.Registerer
 	// RouterRequests returns what the router has counted by route since the last call; nil without a router.
 	RouterRequests func(context.Context) ([]requests.RouteCounts, error)
+	// ProgramLogs are the log files of the node's programs, which count towards its disk usage.
+	ProgramLogs []string
 	// Record are the programs of the node whose metrics are kept.
 	Record []history.Job
 	Log    *slog.Logger
@@ -98,6 +101,8 @@ type Layers interface {
 	LayerUsage(ctx context.Context, id api.ProcessID) (size api.Bytes, inodes int64, err error)
 	// LayerDirs returns the directory that has this, and those of its image.
 	LayerDirs(ctx context.Context, id api.ProcessID) (written string, image []string, err error)
+	// ImageLayers returns the unpacked size of each layer of an image.
+	ImageLayers(ctx context.Context, ref string) (map[string]api.Bytes, error)
 }
 
 // disks returns how to measure the disks of a node. Its volumes, its builds and its engine may each have their own.
@@ -110,8 +115,14 @@ func (o *Options) disks(ctx context.Context) (d Disks) {
 		}
 		dirs, d.Layer, d.LayersDir = append(dirs, dir), o.Layers.LayerUsage, dir
 		d.LayerDirs = o.Layers.LayerDirs
+		d.ImageLayers = o.Layers.ImageLayers
 	}
-	d.Fullest = func(before api.DiskLevel) (*api.Disk, error) { return fullest(dirs, before) }
+	d.Measure = statfs.Measure
+	d.Inodes = countInodes
+	d.BuildDir = o.Build.Root
+	d.Ballast = BallastOf(o.Dir)
+	d.RackFiles = []string{string(d.Ballast), filepath.Join(o.Dir, "metrics"), filepath.Join(o.Dir, "requests")}
+	d.RackFiles = append(d.RackFiles, o.ProgramLogs...)
 	d.Write = func() error { return writeToEach(dirs) }
 	return d
 }

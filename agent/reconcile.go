@@ -23,7 +23,12 @@ func (a *Agent) spawn(ctx context.Context, as api.Assignment, l Local) {
 	a.supervisors[as.Process], a.assigned[as.Process] = s, as
 	a.mu.Unlock()
 	a.spawned.Go(func() {
+		defer a.pins.pin(as.Image.Ref())()
+		defer a.pins.pin(as.InitImage.Ref())()
 		parked := s.run(ctx, &as, l)
+		if as.Kind == api.KindBuild {
+			a.space.due.Store(true) // the cache has grown
+		}
 		if ctx.Err() != nil {
 			return
 		}
@@ -69,10 +74,7 @@ func (a *Agent) reconcile(ctx context.Context) {
 			a.apply(ctx, set)
 		case n := <-a.built:
 			a.pullAhead(ctx, n)
-		case <-a.prune:
-			a.collectImages(ctx)
 		case <-collect.C:
-			a.collectImages(ctx)
 			a.forgetLeases(a.known())
 			if a.cfg.Collect != nil && !a.halting.Load() { // parked copies keep their addresses
 				a.cfg.Collect(ctx, a.known())

@@ -11,6 +11,7 @@ import (
 	"slipway/agent/logs"
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/internal/diskquery"
 	"slipway/internal/filetree"
 	"slipway/internal/history"
 	"slipway/internal/isolation"
@@ -116,6 +117,9 @@ func (a *Agent) serve(ctx context.Context, open *pb.Open, stream FrameStream) er
 	}
 	if open.Kind == isolation.StreamKind {
 		return a.serveCalls(ctx, stream)
+	}
+	if open.Kind == diskquery.StreamKind {
+		return a.serveDisks(ctx, open, stream)
 	}
 	if open.Kind != kindVolumes {
 		return a.cfg.Streams.Serve(ctx, open, stream)

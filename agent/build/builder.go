@@ -13,6 +13,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/moby/buildkit/client"
+
 	"slipway/api"
 )
 
@@ -21,14 +23,17 @@ type Builder struct {
 	config   Config
 	acquires chan acquire
 	releases chan *lease
-	awake    atomic.Bool
+	discards chan chan error
+	running  atomic.Pointer[client.Client] // of the engine; nil while none runs
+	changes  atomic.Uint64                 // counts what may have changed the size of the cache
+	size     atomic.Pointer[cacheSize]
 	// rack is the client of the rack's registry. Later builds reuse its connections.
 	rack     *http.Client
 	contexts *contextKeys
 }
 
 // Awake reports whether the engine runs, and so uses memory.
-func (b *Builder) Awake() bool { return b.awake.Load() }
+func (b *Builder) Awake() bool { return b.running.Load() != nil }
 
 // New returns a builder, and removes the sources that an earlier one left in its root. Builds wait until Run is
 // called.
@@ -45,7 +50,7 @@ func New(config Config) (*Builder, error) {
 	}
 	rack.Transport = serverWatch{next: rack.Transport}
 	return &Builder{config: config, acquires: make(chan acquire), releases: make(chan *lease), rack: rack,
-		contexts: &contextKeys{dir: config.keyDir()}}, nil
+		discards: make(chan chan error), contexts: &contextKeys{dir: config.keyDir()}}, nil
 }
 
 // Job is one build.
@@ -72,15 +77,18 @@ type Job struct {
 // - exhausted: the disk is full, or the build took longer than Config.Time.
 // - unavailable: a registry cannot be reached, or the engine died.
 //
-// When ctx ends, running steps are killed. After a build, the cache is pruned as far as the disk needs it. Neither the
-// error nor the log contains a value of the environment.
+// When ctx ends, running steps are killed. Neither the error nor the log contains a value of the environment.
 func (b *Builder) Build(ctx context.Context, job Job) (map[api.ServiceName]api.Image, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, b.config.Time,
 		api.Errorf(api.CodeExhausted, "it takes longer than %s, the limit", b.config.Time))
 	defer cancel()
 	job.hide = newMask(job.Build.Args)
 	images, err := b.build(ctx, job)
-	b.freeDisk(ctx)
+	if err != nil {
+		if err := b.clearFailed(ctx); err != nil {
+			b.config.Logger.Warn("files of a failed build not removed", "err", err)
+		}
+	}
 	return images, job.hide.error(err)
 }
 

@@ -30,7 +30,6 @@ type childConfig struct {
 	Registry Registry       `json:"registry"`
 	Cgroup   string         `json:"cgroup"`
 	AppArmor string         `json:"apparmor"`
-	CacheMax api.Bytes      `json:"cache_max"`
 	Deny     []netip.Prefix `json:"deny,omitempty"`
 }
 

@@ -20,7 +20,6 @@ import (
 // Defaults of Config.
 const (
 	MemoryDefault       = 4 * api.GiB
-	CacheMaxDefault     = 20 * api.GiB
 	IdleDefault         = 5 * time.Minute
 	TimeDefault         = time.Hour
 	TasksDefault        = 8192
@@ -57,8 +56,6 @@ type Config struct {
 	CPUShares int
 	// Time limits one build.
 	Time time.Duration
-	// CacheMax limits the disk space of the cache.
-	CacheMax api.Bytes
 	// Idle is how long the engine keeps running without a build.
 	Idle time.Duration
 	// Deny lists networks that build steps may not reach and upstream registries may not be in. The machine's own
@@ -99,9 +96,6 @@ func (c *Config) setDefaults() error {
 	}
 	if c.Time == 0 {
 		c.Time = TimeDefault
-	}
-	if c.CacheMax == 0 {
-		c.CacheMax = CacheMaxDefault
 	}
 	if c.Idle == 0 {
 		c.Idle = IdleDefault

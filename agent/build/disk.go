@@ -2,89 +2,168 @@ package build
 
 import (
 	"context"
-	"syscall"
+	"errors"
+	"fmt"
 	"time"
 
+	continuity "github.com/containerd/continuity/fs"
 	"github.com/moby/buildkit/client"
 
 	"slipway/api"
+	"slipway/internal/space"
+	"slipway/internal/space/statfs"
 )
 
 const (
-	// freeMax is the space that is kept free on the disk, at the expense of the cache. On a small disk it is the
-	// disk's size divided by freePart.
-	freeMax  = 2 * api.GiB
-	freePart = 10
-	roomMax  = time.Minute
+	// pruneMax limits one request to measure or prune the cache.
+	pruneMax = 3 * time.Minute
 	// leftMax is how long to wait for space that is about to be freed. leftPause is the time between checks.
 	leftMax   = 2 * time.Second
 	leftPause = 50 * time.Millisecond
+	// An engine that is started only to prune deletes at least one part in wakePart of the cache. Otherwise a disk that
+	// fills slowly would start it again and again.
+	wakePart = 4
 )
 
-// diskSpace is the space on a disk, in bytes.
-type diskSpace struct {
-	free     int64 // available to apps
-	least    int64 // what the cache must leave free for them
-	reserved int64 // for root only, a twentieth on ext4
+// sweep is a rule that matches no record. Pruning with it deletes the files that no record refers to any more.
+var sweep = client.PruneInfo{Filter: []string{"id==none"}}
+
+var errCacheInUse = errors.New("a build is using the cache")
+
+// cacheSize is a measurement of the cache. It holds while Builder.changes stays the same.
+type cacheSize struct {
+	bytes   api.Bytes
+	changes uint64
 }
 
-// diskSpaceOf returns the space on a file system.
-func diskSpaceOf(s syscall.Statfs_t) diskSpace {
-	return diskSpace{
-		free: int64(s.Bavail) * s.Bsize, least: min(int64(freeMax), int64(s.Blocks)*s.Bsize/freePart),
-		reserved: int64(s.Bfree-s.Bavail) * s.Bsize,
+// CacheUse returns the size of the cache. It never starts the engine, and reads the cache's directories only if the
+// size is not known from an earlier call.
+func (b *Builder) CacheUse(ctx context.Context) (use api.DiskUse, err error) {
+	changes := b.changes.Load()
+	known := b.size.Load()
+	switch engine := b.running.Load(); {
+	case engine != nil:
+		use, err = askCacheUse(ctx, engine)
+	case known != nil && known.changes == changes:
+		use = idleCacheUse(known.bytes)
+	default:
+		var found continuity.Usage
+		found, err = continuity.DiskUsage(ctx, b.config.engineDir())
+		use = idleCacheUse(api.Bytes(found.Size))
 	}
+	if err != nil {
+		return use, fmt.Errorf("measure the build cache: %w", err)
+	}
+	b.size.Store(&cacheSize{use.Size, changes})
+	return use, nil
 }
 
-// enough reports whether apps have as much free space as they should.
-func (r diskSpace) enough() bool { return r.free >= r.least }
-
-// keep returns how much the engine must leave free for that. The engine counts reserved space as free.
-func (r diskSpace) keep() int64 { return r.least + r.reserved }
-
-// diskSpace returns the space on the disk of the cache. If that fails it returns zero, and nothing is pruned.
-func (b *Builder) diskSpace() diskSpace {
-	var s syscall.Statfs_t
-	if err := syscall.Statfs(b.config.engineDir(), &s); err != nil {
-		return diskSpace{}
-	}
-	return diskSpaceOf(s)
+func idleCacheUse(size api.Bytes) api.DiskUse {
+	return api.DiskUse{Kind: api.DiskBuildCache, Size: size, Reclaimable: size}
 }
 
-// freeDisk prunes the cache until enough of the disk is free: first the cache mounts of steps, which may have filled
-// it, then what was used least recently. It runs after a build: while a build fills the disk, the whole cache would be
-// pruned in vain.
-func (b *Builder) freeDisk(ctx context.Context) {
-	before := b.diskSpace()
-	if before.enough() || ctx.Err() != nil { // the next build will do it
-		return
+func askCacheUse(ctx context.Context, engine *client.Client) (api.DiskUse, error) {
+	ctx, cancel := context.WithTimeout(ctx, pruneMax)
+	defer cancel()
+	use := api.DiskUse{Kind: api.DiskBuildCache}
+	records, err := engine.DiskUsage(ctx)
+	for _, r := range records {
+		size := api.Bytes(max(r.Size, 0)) // negative while unknown
+		use.Size += size
+		if !r.InUse {
+			use.Reclaimable += size
+		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, roomMax)
+	return use, err
+}
+
+// TrimCache deletes at least so many bytes of the cache, apart from what running builds use. The least used entries go
+// first. If the engine cannot do that, for example on a full disk, the whole cache goes.
+func (b *Builder) TrimCache(ctx context.Context, bytes api.Bytes) error {
+	use, err := b.CacheUse(ctx)
+	if err != nil {
+		return err
+	}
+	if !b.Awake() {
+		bytes = max(bytes, use.Size/wakePart)
+	}
+	if bytes >= use.Size {
+		if err := b.discardCache(ctx); !errors.Is(err, errCacheInUse) {
+			return err
+		}
+	}
+	err = b.prune(ctx, cacheRules(max(use.Size-bytes, 0))...)
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	b.config.Logger.Warn("discarding the build cache, because it cannot be pruned", "err", err)
+	return b.discardCache(ctx)
+}
+
+// prune applies rules to the cache. It starts the engine if necessary.
+func (b *Builder) prune(ctx context.Context, rules ...client.PruneInfo) error {
+	ctx, cancel := context.WithTimeout(ctx, pruneMax)
 	defer cancel()
 	lease, release, err := b.engine(ctx)
 	if err != nil {
-		b.config.Logger.Warn("build cache not made smaller", "err", err)
-		return
-	}
-	defer release()
-	err = b.prune(ctx, lease.client, before.keep())
-	b.config.Logger.Info("build cache made smaller", "freed_bytes", b.diskSpace().free-before.free, "err", err)
-}
-
-func (b *Builder) prune(ctx context.Context, engine *client.Client, free int64) error {
-	keep := client.WithKeepOpt(0, 0, 0, free)
-	// The data of a failed build is freed a moment later; a prune that matches nothing speeds that up.
-	for end := time.Now().Add(leftMax); time.Now().Before(end); time.Sleep(leftPause) {
-		if err := engine.Prune(ctx, nil, keep, client.WithFilter([]string{"id==none"})); err != nil {
-			return err
-		}
-		if b.diskSpace().enough() {
-			return nil
-		}
-	}
-	if err := engine.Prune(ctx, nil, keep, client.PruneAll,
-		client.WithFilter([]string{"type==exec.cachemount"})); err != nil {
 		return err
 	}
-	return engine.Prune(ctx, nil, keep, client.PruneAll)
+	defer release()
+	for _, rule := range rules {
+		keep := client.WithKeepOpt(rule.KeepDuration, 0, rule.MaxUsedSpace, 0)
+		if err := lease.client.Prune(ctx, nil, client.PruneAll, client.WithFilter(rule.Filter), keep); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// discardCache asks Run to delete the whole cache. That needs neither the engine nor any free space.
+func (b *Builder) discardCache(ctx context.Context) error {
+	reply := make(chan error, 1)
+	select {
+	case b.discards <- reply:
+		return <-reply
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// emptyCache is Run's side of discardCache.
+func (s *supervision) emptyCache() error {
+	if s.users > 0 {
+		return errCacheInUse
+	}
+	if s.child != nil {
+		s.child.stop(0)
+		s.drop()
+	}
+	// The marker keeps a half-deleted cache from being used after a crash. Without a free inode it has to come second.
+	_ = s.cache.mark()
+	s.cache.suspect = true
+	changes := s.builder.changes.Add(1)
+	if err := s.cache.discard(); err != nil {
+		return err
+	}
+	s.builder.size.Store(&cacheSize{0, changes})
+	s.syncDue = time.After(syncAfter)
+	return s.cache.mark()
+}
+
+// clearFailed deletes what a failed build has left, if that build may have filled the disk: first the files of its last
+// step, then the cache mounts. These are the newest entries, which TrimCache would delete last.
+func (b *Builder) clearFailed(ctx context.Context) error {
+	filled := func() bool {
+		d, err := statfs.Measure(b.config.engineDir())
+		return err == nil && d.Free < d.At(space.Reserve) && b.Awake() && ctx.Err() == nil
+	}
+	for end := time.Now().Add(leftMax); filled(); time.Sleep(leftPause) { // the engine lets go of the step a moment later
+		if time.Now().After(end) {
+			return b.prune(ctx, client.PruneInfo{Filter: []string{"type==exec.cachemount"}})
+		}
+		if err := b.prune(ctx, sweep); err != nil {
+			return err
+		}
+	}
+	return nil
 }

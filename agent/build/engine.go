@@ -132,12 +132,12 @@ func workerOptions(c childConfig, hosts docker.RegistryHosts, steps network.Prov
 	opt.ProxyProvider = nil
 	opt.RegistryHosts = hosts
 	opt.BuildkitVersion = client.BuildkitVersion{Package: "slipway", Version: buildkitVersion}
-	opt.GCPolicy = cacheRules(c.CacheMax)
+	opt.GCPolicy = []client.PruneInfo{sweep} // the agent limits the size, with Builder.TrimCache
 	return opt, nil
 }
 
-// cacheRules returns the pruning policy of the cache. Local sources, cache mounts and git checkouts go first: they are
-// kept for a week, and may use half of the space. A record matches a rule if it matches one of the filters.
+// cacheRules returns the rules that prune the cache to a size. Local sources, cache mounts and git checkouts that were
+// not used for a week go first. A record matches a rule if it matches one of the filters.
 func cacheRules(most api.Bytes) []client.PruneInfo {
 	return []client.PruneInfo{
 		{Filter: []string{"type==source.local", "type==exec.cachemount", "type==source.git.checkout"},

@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -234,21 +233,5 @@ func TestVariablesOfTheEngineAreKnown(t *testing.T) {
 		if !known[v] {
 			t.Errorf("nobody reads %s", v)
 		}
-	}
-}
-
-// TestRoomIsThatOfApps: ext4 reserves a part of the disk for root, which the build engine counts as free. It must still
-// prune its cache as soon as apps have too little space.
-func TestRoomIsThatOfApps(t *testing.T) {
-	t.Parallel()
-	const gib = int64(api.GiB)
-	disk := syscall.Statfs_t{Bsize: 4096, Blocks: uint64(100 * gib / 4096), Bfree: uint64(6 * gib / 4096), Bavail: uint64(gib / 4096)}
-	r := diskSpaceOf(disk)
-	if r.free != gib || r.least != 2*gib || r.enough() {
-		t.Errorf("1 GiB of 100 left: %+v, enough: %v", r, r.enough())
-	}
-	// As BuildKit does it (cache/manager.go, calculateKeepBytes).
-	if missing := r.keep() - int64(disk.Bfree)*disk.Bsize; missing != r.least-r.free {
-		t.Errorf("the engine takes %d bytes from the cache, and %d are missing", missing, r.least-r.free)
 	}
 }

@@ -47,7 +47,7 @@ func startChild(ctx context.Context, c Config) (*child, error) {
 		return nil, err
 	}
 	config, err := json.Marshal(childConfig{
-		Root: c.engineDir(), Socket: c.socket(), Registry: c.Registry, Cgroup: c.Cgroup, CacheMax: c.CacheMax, Deny: c.Deny,
+		Root: c.engineDir(), Socket: c.socket(), Registry: c.Registry, Cgroup: c.Cgroup, Deny: c.Deny,
 		AppArmor: c.AppArmor,
 	})
 	if err != nil {
@@ -205,6 +205,8 @@ func (b *Builder) Run(ctx context.Context) error {
 			a.reply <- s.acquire(ctx)
 		case l := <-b.releases:
 			s.release(l)
+		case reply := <-b.discards:
+			reply <- s.emptyCache()
 		case <-s.ended():
 			b.config.Logger.Warn("build engine ended", "err", s.child.err, "stderr", s.child.stderr.String())
 			s.drop()
@@ -259,7 +261,7 @@ func (s *supervision) acquire(ctx context.Context) acquired {
 			return acquired{err: api.Errorf(api.CodeUnavailable, "builder: %w", err)}
 		}
 		s.child, s.users = ch, 0
-		s.builder.awake.Store(true)
+		s.builder.running.Store(ch.client)
 		s.builder.config.Logger.Info("build engine started", "dur", time.Since(started))
 	}
 	s.users++
@@ -293,7 +295,7 @@ func (s *supervision) drop() {
 	_ = s.child.stdin.Close()
 	s.child, s.users = nil, 0
 	s.syncDue = time.After(syncAfter)
-	s.builder.awake.Store(false)
+	s.builder.running.Store(nil)
 }
 
 // engine returns the engine for one build.
@@ -309,6 +311,7 @@ func (b *Builder) engine(ctx context.Context) (*lease, func(), error) {
 		return nil, nil, got.err
 	}
 	release := func() {
+		b.changes.Add(1)
 		select {
 		case b.releases <- got.lease:
 		case <-got.lease.child.ended: // Run may have ended too

@@ -37,7 +37,7 @@ func limitVolume(ctx context.Context, dir string, storage api.Bytes) error {
 		return nil
 	}
 	if storage > 0 && (before == 0 || storage < before) {
-		if size, err := diskUsage(ctx, dir); err != nil || size > storage/10*9 {
+		if size, err := DiskUsage(ctx, dir); err != nil || size > storage/10*9 {
 			return err
 		}
 	}

@@ -17,7 +17,7 @@ func (c *Engine) VolumeUsage(ctx context.Context, a *api.Assignment) (api.Oversi
 		if storage == 0 {
 			continue
 		}
-		size, err := diskUsage(ctx, dir)
+		size, err := DiskUsage(ctx, dir)
 		if err != nil {
 			return fullest, err
 		}
@@ -34,7 +34,7 @@ func (c *Engine) ScratchUsage(ctx context.Context, a *api.Assignment) (total api
 		if m.Memory || m.Share != "" {
 			continue
 		}
-		size, err := diskUsage(ctx, filepath.Join(c.scratch(a.Process), filepath.Base(filepath.Clean("/"+m.ID))))
+		size, err := DiskUsage(ctx, filepath.Join(c.scratch(a.Process), filepath.Base(filepath.Clean("/"+m.ID))))
 		if err != nil {
 			return 0, err
 		}
@@ -49,7 +49,7 @@ func (c *Engine) VolumesSize(ctx context.Context, a *api.Assignment) (total api.
 		if !v.Kept() {
 			continue
 		}
-		size, err := diskUsage(ctx, c.pathOf(a, v))
+		size, err := DiskUsage(ctx, c.pathOf(a, v))
 		if err != nil {
 			return 0, err
 		}

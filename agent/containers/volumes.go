@@ -27,7 +27,7 @@ func (c *Engine) Volumes(ctx context.Context, app string) ([]api.VolumeInfo, err
 		}
 		v := api.VolumeInfo{Service: api.ServiceName(filepath.Base(filepath.Dir(path))), Name: filepath.Base(path),
 			Created: createdAt(path), Limit: quota.Limit(path)}
-		if v.Size, err = diskUsage(ctx, path); err != nil {
+		if v.Size, err = DiskUsage(ctx, path); err != nil {
 			v.Size, v.Problem = 0, "not measured: "+err.Error()
 		}
 		list = append(list, v)
@@ -35,8 +35,8 @@ func (c *Engine) Volumes(ctx context.Context, app string) ([]api.VolumeInfo, err
 	return list, nil
 }
 
-// diskUsage returns the disk space that a directory uses. Files that disappear meanwhile are ignored.
-func diskUsage(ctx context.Context, dir string) (size api.Bytes, err error) {
+// DiskUsage returns the disk space that a directory uses. Files that disappear meanwhile are ignored.
+func DiskUsage(ctx context.Context, dir string) (size api.Bytes, err error) {
 	err = filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)

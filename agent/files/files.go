@@ -10,7 +10,6 @@ package files
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -22,6 +21,8 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/internal/filetree"
+	"slipway/internal/space"
+	"slipway/internal/space/statfs"
 	"slipway/runtime"
 )
 
@@ -173,17 +174,16 @@ func isEmpty(dir string) bool {
 	return len(names) == 0 || len(names) == 1 && names[0] == "lost+found"
 }
 
-// expectRoom returns an error unless the files of the job fit, and leave a share of the disk free, in percent.
-func (j *job) expectRoom(percent uint64) error {
-	var st unix.Statfs_t
-	if err := unix.Statfs(j.work, &st); err != nil {
-		return fmt.Errorf("ask for the free space of %s: %w", j.cfg.Dir, err)
+// expectRoom returns an error unless the files of the job fit before the disk reaches a threshold.
+func (j *job) expectRoom(limit space.Threshold) error {
+	disk, err := statfs.Measure(j.work)
+	if err != nil {
+		return err
 	}
-	free := api.Bytes(st.Bavail) * api.Bytes(st.Bsize)
-	spare := spareOf(api.Bytes(st.Blocks)*api.Bytes(st.Bsize), percent)
-	if j.Size+spare > free {
+	spare := disk.At(limit)
+	if j.Size+spare > disk.Free {
 		return api.Errorf(api.CodeExhausted, "its disk has %s free, and the files take %s and must leave %s; make room there",
-			free, j.Size, spare)
+			disk.Free, j.Size, spare)
 	}
 	return nil
 }

@@ -15,15 +15,11 @@ import (
 	"slipway/api"
 	"slipway/internal/filetree"
 	"slipway/internal/quota"
+	"slipway/internal/space"
 )
 
-// How much of the disk must stay free, in percent. A proof must not make it nearly full, as data that are needed may.
-const spareForProof, spareForData = 10, 1
-
-// spareOf returns so many percent of a disk. As for api.DiskLevel, a disk counts as 50 GiB at most.
-func spareOf(disk api.Bytes, percent uint64) api.Bytes {
-	return min(disk, 50*api.GiB) * api.Bytes(percent) / 100
-}
+// How much of the disk must stay free. A proof must not make it nearly full, as data that are needed may.
+const spareForProof, spareForData = space.NearlyFull, space.Full
 
 // stagedName is that of the directory into which stage unpacks.
 const stagedName = "files"
@@ -41,7 +37,7 @@ func (j *job) prove(ctx context.Context) error {
 }
 
 // stage unpacks a stream into a directory that goes with the job.
-func (j *job) stage(ctx context.Context, spare uint64) (dir string, err error) {
+func (j *job) stage(ctx context.Context, spare space.Threshold) (dir string, err error) {
 	if err := j.expectRoom(spare); err != nil {
 		return "", err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"slipway/api"
 	"slipway/internal/filetree"
+	"slipway/internal/space"
 )
 
 func entry(path string, mode uint32) *filetree.Entry {
@@ -92,7 +93,7 @@ func TestADamagedListWritesNothingOutside(t *testing.T) {
 // TestALargeDiskNeedsNoTenth: a backup is proved on any disk that does not become nearly full.
 func TestALargeDiskNeedsNoTenth(t *testing.T) {
 	for disk, want := range map[api.Bytes]api.Bytes{20 * api.GiB: 2 * api.GiB, 4000 * api.GiB: 5 * api.GiB} {
-		if got := spareOf(disk, spareForProof); got != want {
+		if got := (space.Disk{Size: disk}).At(spareForProof); got != want {
 			t.Errorf("a disk of %s keeps %s free, want %s", disk, got, want)
 		}
 	}

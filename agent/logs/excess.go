@@ -22,15 +22,17 @@ type segment struct {
 	path string
 	size int64
 	last time.Time // when its last line was written
+	// newest is set for the last segment of each log.
+	newest bool
 	// current segments are those that a running process writes to. They always stay.
 	current bool
-	// needed segments have lines that a log drain has not sent yet. They stay until the disk is full.
+	// needed segments have lines that a log drain has not sent yet. They stay until space is short.
 	needed bool
 }
 
 // excess returns the segments to remove: those that are older than their app wants, then the oldest of apps with more
-// than they want, and then the oldest of all until there is room for missing more bytes. It is pure.
-func excess(all []segment, policies map[api.AppName]api.LogPolicy, now time.Time, missing int64) []segment {
+// than they want. It is pure.
+func excess(all []segment, policies map[api.AppName]api.LogPolicy, now time.Time) []segment {
 	all = slices.Clone(all)
 	slices.SortStableFunc(all, func(a, b segment) int { return a.last.Compare(b.last) })
 	sizes := map[api.AppName]int64{}
@@ -38,26 +40,18 @@ func excess(all []segment, policies map[api.AppName]api.LogPolicy, now time.Time
 		sizes[all[i].app] += all[i].size
 	}
 	var gone []segment
-	remove := func(unwanted func(*segment) bool) {
-		all = slices.DeleteFunc(all, func(s segment) bool {
-			if s.current || !unwanted(&s) {
-				return false
-			}
-			sizes[s.app] -= s.size
-			missing -= s.size
-			gone = append(gone, s)
-			return true
-		})
-	}
-	remove(func(s *segment) bool {
+	for _, s := range all {
 		p, own := policies[s.app]
 		if !own {
 			p.Size = sizeDefault
 		}
-		return !s.needed && (p.Days > 0 && now.Sub(s.last) > time.Duration(p.Days)*24*time.Hour ||
-			p.Size > 0 && sizes[s.app] > int64(p.Size))
-	})
-	remove(func(*segment) bool { return missing > 0 })
+		tooOld := p.Days > 0 && now.Sub(s.last) > time.Duration(p.Days)*24*time.Hour
+		tooMuch := p.Size > 0 && sizes[s.app] > int64(p.Size)
+		if !s.current && !s.needed && (tooOld || tooMuch) {
+			sizes[s.app] -= s.size
+			gone = append(gone, s)
+		}
+	}
 	return gone
 }
 

@@ -9,17 +9,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
 	"time"
 
 	"slipway/api"
 	"slipway/runtime/logfmt"
-)
-
-// The disk counts as full when less than this part of it, and less than reserveMax bytes, are free.
-const (
-	reservePart = 50
-	reserveMax  = 512 << 20
 )
 
 // policiesFile is beside the logs, because they are collected before a server has told the policies again.
@@ -97,29 +90,12 @@ func (s *Store) Collect(known map[api.ProcessID]bool, now time.Time, log *slog.L
 			err = errors.Join(err, os.RemoveAll(dir))
 		}
 	}
-	missing := s.missing()
-	removed := int64(0)
-	for _, x := range excess(s.segments(known), policies, now, missing) {
-		err = errors.Join(err, os.Remove(x.path))
-		removed += x.size
+	for _, x := range excess(s.segments(known), policies, now) {
+		err = errors.Join(err, os.RemoveAll(x.path))
 	}
-	if missing > 0 && !s.full {
-		log.Warn("oldest log lines removed, because the disk is almost full", "bytes", removed)
-	}
-	s.full = missing > 0
 	if err != nil {
 		log.Warn("logs not collected", "err", err)
 	}
-}
-
-// missing returns how many bytes must be removed so that the disk is not almost full.
-func (s *Store) missing() int64 {
-	var disk syscall.Statfs_t
-	if err := syscall.Statfs(s.root, &disk); err != nil {
-		return 0
-	}
-	reserve := min(int64(disk.Blocks)*disk.Bsize/reservePart, reserveMax)
-	return max(reserve-int64(disk.Bavail)*disk.Bsize, 0)
 }
 
 // segments lists the output of all processes.
@@ -138,7 +114,7 @@ func (s *Store) segments(known map[api.ProcessID]bool) (all []segment) {
 		needed, next := logfmt.Needed(dir), logfmt.Finished
 		for i, f := range slices.Backward(files) {
 			all = append(all, segment{
-				app: p.App, path: f.Path, size: f.Size, last: f.Written,
+				app: p.App, path: f.Path, size: f.Size, last: f.Written, newest: i == len(files)-1,
 				current: i == len(files)-1 && known[p.ID], needed: needed < next,
 			})
 			next = f.First

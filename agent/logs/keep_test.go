@@ -25,26 +25,44 @@ func TestExcess(t *testing.T) {
 		day(60, segment{app: "a", path: "a60", current: true}), day(90, segment{app: "other", path: "o90"}),
 	}
 	for _, tt := range []struct {
-		name    string
-		policy  api.LogPolicy
-		missing int64
-		want    string
+		name   string
+		policy api.LogPolicy
+		want   string
 	}{
-		{"all", api.LogPolicy{}, 0, ""},
-		{"age", api.LogPolicy{Days: 30}, 0, "a50"},
-		{"size", api.LogPolicy{Size: 40}, 0, "a50"},
-		{"size and age", api.LogPolicy{Days: 45, Size: 30}, 0, "a50 a20"},
-		{"too small", api.LogPolicy{Size: 1}, 0, "a50 a20"},
-		{"full disk", api.LogPolicy{}, 25, "o90 a50 a40"},
-		{"full disk after age", api.LogPolicy{Days: 30}, 15, "a50 o90"},
-		{"nothing else", api.LogPolicy{}, 1000, "o90 a50 a40 a20"},
+		{"all", api.LogPolicy{}, ""},
+		{"age", api.LogPolicy{Days: 30}, "a50"},
+		{"size", api.LogPolicy{Size: 40}, "a50"},
+		{"size and age", api.LogPolicy{Days: 45, Size: 30}, "a50 a20"},
+		{"too small", api.LogPolicy{Size: 1}, "a50 a20"},
 	} {
 		var got []string
-		for _, s := range excess(all, map[api.AppName]api.LogPolicy{"a": tt.policy}, now, tt.missing) {
+		for _, s := range excess(all, map[api.AppName]api.LogPolicy{"a": tt.policy}, now) {
 			got = append(got, s.path)
 		}
 		if got := strings.Join(got, " "); got != tt.want {
 			t.Errorf("%s: removed %q, want %q", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestWhichLinesGoForLackOfSpace(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	ago := func(hours time.Duration) time.Time { return now.Add(-hours * time.Hour) }
+	all := []segment{
+		{app: "a", path: "recent", size: 10, last: now},
+		{app: "a", path: "open", size: 10, last: now.Add(-time.Minute), newest: true},
+		{app: "a", path: "unsent", size: 10, last: ago(4), needed: true},
+		{app: "a", path: "ended", size: 10, last: ago(5), newest: true},
+		{app: "a", path: "running", size: 10, last: ago(6), newest: true, current: true},
+		{app: "other", path: "other", size: 10, last: ago(7)},
+	}
+	for bytes, want := range map[int64]string{0: "", 15: "ended unsent", 1000: "ended unsent recent"} {
+		var got []string
+		for _, s := range oldest(all, now, "a", bytes) {
+			got = append(got, s.path)
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("for %d bytes, removed %q, want %q", bytes, got, want)
 		}
 	}
 }
@@ -54,7 +72,7 @@ func TestAnAppWithoutAPolicyHasALimit(t *testing.T) {
 	for i := range 130 {
 		all = append(all, segment{app: "loud", path: fmt.Sprint(i), size: 8 << 20, last: time.Unix(int64(1+i), 0)})
 	}
-	gone := excess(append(all, segment{app: "quiet", size: 8 << 20}), nil, time.Unix(200, 0), 0)
+	gone := excess(append(all, segment{app: "quiet", size: 8 << 20}), nil, time.Unix(200, 0))
 	if len(gone) != 2 || gone[0].path != "0" || gone[1].path != "1" {
 		t.Errorf("removed %+v, want the two oldest of loud", gone)
 	}

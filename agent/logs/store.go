@@ -38,8 +38,6 @@ type Store struct {
 
 	size  float64 // of all files, at the time sized
 	sized time.Time
-
-	full bool // the disk was almost full at the last Collect, which is the only user
 }
 
 // process describes the process to which a log directory belongs.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -101,46 +102,60 @@ func TestFullRegistry(t *testing.T) {
 	}
 }
 
-// TestCacheIsBounded: after builds that need more than the cache may hold, the engine shrinks it to its limit.
-func TestCacheIsBounded(t *testing.T) {
+// TestCacheIsTrimmed: a cache shrinks without a build, keeps its newest entries, and is measured without the engine.
+// It also shrinks when not one byte is free.
+func TestCacheIsTrimmed(t *testing.T) {
 	need.Rack(t)
 	t.Parallel()
-	const limit = 24 * api.MiB
 	var root string
 	b := newBuilder(t, newRack(t), func(c *build.Config) {
+		smallDisk(t, c.Root, "256m")
 		root = c.Root
-		c.CacheMax = limit
-		c.Idle = 10 * time.Millisecond // a new engine checks the size of its cache at once
+		c.Idle = time.Second
 	})
-	for i := range 6 {
+	step := func(i int) api.Image {
 		j, out := job(source{"Dockerfile": fmt.Sprintf("FROM busybox\nRUN head -c 10000000 /dev/urandom > /%d\n", i)})
-		if _, err := b.Build(t.Context(), j); err != nil {
+		images, err := b.Build(t.Context(), j)
+		if err != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}
+		return images["web"]
 	}
-	eventually(t, 10*time.Second, func() error {
-		if b.Awake() {
-			return errors.New("the engine still runs")
+	halve := func(before func()) {
+		eventually(t, time.Minute, func() error {
+			if b.Awake() {
+				return errors.New("the engine still runs")
+			}
+			return nil
+		})
+		before()
+		use, err := b.CacheUse(t.Context())
+		if err != nil || b.Awake() || use.Reclaimable < 10*api.MiB {
+			t.Fatalf("the cache is %+v, %v; engine started: %v", use, err, b.Awake())
 		}
-		return nil
-	})
-	j, _ := job(source{"Dockerfile": "FROM busybox\nRUN sleep 100\n"}) // keeps the engine awake
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		_, _ = b.Build(t.Context(), j)
-	}()
-	eventually(t, 30*time.Second, func() error {
-		if n := diskUse(t, filepath.Join(root, "engine")); n > limit {
-			return fmt.Errorf("the cache takes %s, its limit is %s", n, limit)
+		err = b.TrimCache(t.Context(), use.Size/2)
+		if left := diskUse(t, filepath.Join(root, "engine")); err != nil || left > use.Size/2+2*api.MiB {
+			t.Fatalf("%s of %s are left: %v", left, use.Size, err)
 		}
-		return nil
-	})
-	select {
-	case <-done:
-		t.Error("the engine did not live on")
-	default:
 	}
+	var newest api.Image
+	for i := range 4 {
+		newest = step(i)
+	}
+	halve(func() {})
+	if step(3) != newest {
+		t.Error("the newest entry of the cache is gone")
+	}
+	filler := filepath.Join(root, "filler")
+	halve(func() {
+		if err := os.WriteFile(filler, make([]byte, 256*api.MiB), 0o600); !errors.Is(err, syscall.ENOSPC) {
+			t.Fatalf("the disk is not full: %v", err)
+		}
+	})
+	if err := os.Remove(filler); err != nil {
+		t.Fatal(err)
+	}
+	step(4)
 }
 
 // diskUse returns the size of all files below a directory.

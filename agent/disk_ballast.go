@@ -1,0 +1,66 @@
+package agent
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+
+	"slipway/api"
+	"slipway/internal/space"
+	"slipway/internal/space/statfs"
+)
+
+// ballastMax is enough to start the node's programs and a few hundred containers, several times over.
+const ballastMax = 128 * api.MiB
+
+// Ballast is the path of a file that holds disk space back, so that a node can start on a full disk; "" for none. The
+// node keeps the file while the disk fills up, because whatever fills the disk would take that space too.
+type Ballast string
+
+// BallastOf returns the ballast of the node in a directory.
+func BallastOf(dir string) Ballast { return Ballast(filepath.Join(dir, "ballast")) }
+
+// Release gives up half of the ballast if less than that is free. The rest is for the next time.
+func (b Ballast) Release() error {
+	info, err := os.Stat(string(b))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	half := info.Size() / 2
+	d, err := statfs.Measure(string(b))
+	if err != nil || d.Free >= api.Bytes(half) {
+		return err
+	}
+	return os.Truncate(string(b), half)
+}
+
+// fill brings the ballast to its full size if the disk has room for that.
+func (b Ballast) fill() error {
+	if b == "" {
+		return nil
+	}
+	d, err := statfs.Measure(filepath.Dir(string(b)))
+	size := min(d.At(space.Full), ballastMax)
+	if err != nil || size == 0 || d.Room() < size {
+		return err
+	}
+	if info, err := os.Stat(string(b)); err == nil && info.Size() >= int64(size) {
+		return nil
+	}
+	f, err := os.OpenFile(string(b), os.O_CREATE|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if err := unix.Fallocate(int(f.Fd()), 0, 0, int64(size)); err != nil && !errors.Is(err, errors.ErrUnsupported) {
+		return fmt.Errorf("reserve %s in %s: %w", size, b, err)
+	}
+	return nil
+}
