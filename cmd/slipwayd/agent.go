@@ -113,6 +113,7 @@ empty the directory "machine" in its data directory and join it again: it keeps 
 			if err != nil {
 				return err
 			}
+			releaseBallast(p, log)
 			own := keepOwnLines(p.logs(), log)
 			return own.during(func() error { return runAgent(cmd.Context(), p, f, j, own.of("agent")) })
 		},
@@ -189,6 +190,7 @@ func runNode(
 				log.Warn("the stand-in of this node does not end", "err", err)
 			}
 		},
+		ProgramLogs: p.dataLogs(),
 		Record: []history.Job{
 			{Name: "slipway-agent", Gather: history.Own(registry)},
 			{Name: "slipway-router", Gather: history.Text(proxy.Metrics)},
@@ -223,6 +225,10 @@ func runNode(
 	group.Go(func() error { return awaitShutdown(ctx, p, node) })
 	group.Go(func() error { cloud.watch(ctx); return nil })
 	group.Go(func() error { return serveMetrics(ctx, metrics, registry, proxy, log) })
+	group.Go(func() error {
+		daemon.BoundLogs(ctx, p.daemonLogs(), log)
+		return nil
+	})
 	notifyReady(log)
 	return group.Wait()
 }

@@ -56,6 +56,7 @@ Ctrl-C ends the process, but containers keep running. To stop these too, use "sl
 			if err != nil {
 				return err
 			}
+			releaseBallast(p, log)
 			unlock, err := lock(p)
 			if err != nil {
 				return err
