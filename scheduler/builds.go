@@ -90,6 +90,8 @@ func (r *run) inTurns(pending []*api.Process) []*api.Process {
 func (r *run) busyBuilding(p *api.Process, node api.NodeID) string {
 	switch all := r.buildersOn(node); {
 	case r.onlyCopies(p):
+	case len(all) > 0 && r.cluster.isNearlyFull(node):
+		return "busy with a build, and short of free disk space for another"
 	case len(all) >= buildsMax:
 		return fmt.Sprintf("busy with %d builds", buildsMax)
 	case len(all) == buildsMax-1 && slices.Contains(all, r.builderOf(p)):

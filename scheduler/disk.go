@@ -6,6 +6,9 @@ import "slipway/api"
 // and one-offs whose volume is there, copies of services that run on every node, and the successor of a copy that ran
 // there, if no other node takes it. Without the last one, a reboot would end all apps of a rack of one machine.
 // Such a rack also needs to try and restore backups, so these may use the free space beside their database.
+//
+// If all nodes of a pool are nearly full, waiting for another one cannot help. They then take any process for as long
+// as they have real space left, so that users can still roll back, clean up with a one-off, or deploy a fix.
 
 // diskFull is the refusal of such a node. It is the last one that is checked, so the node suits in all other ways.
 var diskFull = refusal{badStatus, "short of free disk space"}
@@ -19,7 +22,38 @@ func (sh *shape) suitsButForDisk(i int32) bool {
 
 // minds reports whether the disk of a node is too full for the copies of a request.
 func (s *search) minds(i int32) bool {
-	return s.c.table[i].diskFull && s.q.volumeNode != s.c.ids[i] && !s.q.spec.Agent
+	return s.c.table[i].diskFull && s.q.volumeNode != s.c.ids[i] && !s.q.spec.Agent && !s.usesLastSpace(i)
+}
+
+// usesLastSpace reports whether a request may use what is left on a nearly full node.
+func (s *search) usesLastSpace(i int32) bool {
+	n := s.c.nodes[i]
+	return s.q.urgent > 0 && s.c.table[i].diskFull && n != nil && !n.DiskAtLeast(api.DiskFull) &&
+		n.Disk.Free > s.q.ask.Disk && !s.hasDiskSpace(n.Pool)
+}
+
+// hasDiskSpace reports whether a pool has a ready node that is not nearly full.
+func (s *search) hasDiskSpace(pool api.PoolName) bool {
+	if s.spacious == nil {
+		s.spacious = map[api.PoolName]bool{}
+		for i, n := range s.c.nodes {
+			if n != nil && s.c.table[i].status == ready && !s.c.table[i].diskFull {
+				s.spacious[n.Pool] = true
+			}
+		}
+	}
+	return s.spacious[pool]
+}
+
+// isLastResort reports whether a sick or nearly full node may take a process that no healthy node takes.
+func (s *search) isLastResort(i int32) bool {
+	return s.sh.isLastChoice(i) || s.usesLastSpace(i) && s.sh.suitsButForDisk(i)
+}
+
+// isNearlyFull reports whether the disk of a node is nearly full.
+func (c *Cluster) isNearlyFull(node api.NodeID) bool {
+	i, ok := c.index[node]
+	return ok && c.table[i].diskFull
 }
 
 // predecessor returns the copy whose place a new one takes; nil for none. That is the last one of its slot. If the

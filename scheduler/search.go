@@ -42,6 +42,8 @@ type search struct {
 	copiesByValue [][]int64  // by keyed attribute and value: copies of the release
 	level         []int64    // by bucket: see levelOf
 	queue         []int32    // heap of buckets, if there are many
+	// spacious caches hasDiskSpace; nil until it is needed.
+	spacious map[api.PoolName]bool
 	// placed is told of each node that is chosen, before it is ranked again. It can be nil.
 	placed func(api.NodeID)
 	// portion is how many copies in a row a node gets, if it has room for them; 0 means one.

@@ -61,7 +61,7 @@ func (s *search) nextSick(salt int) (int32, *api.Grant, bool) {
 		return 0, nil, false
 	}
 	for _, i := range s.c.inOrder() {
-		if s.sh.isLastChoice(i) && s.serviceRefusal(i) == (refusal{}) &&
+		if s.isLastResort(i) && s.serviceRefusal(i) == (refusal{}) &&
 			(best < 0 || cmp.Or(cmp.Compare(s.sickness(i), s.sickness(best)), s.rating(i, best)) < 0) {
 			best = i
 		}

@@ -112,6 +112,10 @@ func (r *rack) playNode(t *testing.T, id string, opts map[string][]string) {
 			n.Status = api.NodeDown
 		case "cordoned":
 			n.Cordoned = true
+		case "nearly-full":
+			n.Disk = &api.Disk{Level: api.DiskNearlyFull, Free: 2 * api.GiB}
+		case "brim-full":
+			n.Disk = &api.Disk{Level: api.DiskFull, Free: api.MiB}
 		case "full":
 			n.Disk = &api.Disk{Level: api.DiskNearlyFull}
 		case "draining":

@@ -267,7 +267,7 @@ func TestAdviceAboutAnAgentThatCannotStart(t *testing.T) {
 }
 
 // TestAdviceAboutAFullDisk: the command in the advice finds what fills a disk. When the disk is enlarged under the running
-// node, what has waited starts. A restart of the agent lets processes reserve the new space. The disk is a tmpfs, because
+// node, the trouble ends. A restart of the agent lets processes reserve the new space. The disk is a tmpfs, because
 // to enlarge a mounted ext4 takes CAP_SYS_RESOURCE, which containers and sandboxes often lack.
 func TestAdviceAboutAFullDisk(t *testing.T) {
 	need.Long(t)
@@ -293,8 +293,7 @@ func TestAdviceAboutAFullDisk(t *testing.T) {
 	du, err := exec.Command("sh", "-c", line).CombinedOutput()
 	r.must(err)
 	r.mentions(string(du), forgotten)
-	r.Must("scale", "web", "--count", "2", "--wait=false", "-a", "shop")
-	r.says("explain web -a shop", "short of free disk space")
+	r.Must("scale", "web", "--count", "2", "-a", "shop") // the only node uses the space that it has left
 
 	r.must(syscall.Mount("tmpfs", disk, "tmpfs", syscall.MS_REMOUNT, "size=20g"))
 	r.trouble(full.Key, "")

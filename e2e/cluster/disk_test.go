@@ -20,13 +20,19 @@ import (
 // smallDisk mounts an ext4 file system of 2 GiB until the test ends, and returns its directory.
 func smallDisk(t *testing.T) (dir string) {
 	t.Helper()
+	return loopDisk(t, "2G")
+}
+
+// loopDisk is smallDisk with any size. Its image is sparse.
+func loopDisk(t *testing.T, size string) (dir string) {
+	t.Helper()
 	dir, err := os.MkdirTemp("", "sld")
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.Remove(dir) })
 	image := filepath.Join(t.TempDir(), "disk")
-	for _, args := range [][]string{{"mkfs.ext4", "-q", "-m", "0", image, "2G"}, {"mount", "-o", "loop", image, dir}} {
+	for _, args := range [][]string{{"mkfs.ext4", "-q", "-m", "0", image, size}, {"mount", "-o", "loop,noinit_itable", image, dir}} {
 		if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", args, err, out)
 		}
@@ -126,8 +132,7 @@ func TestTheDiskOfANodeFills(t *testing.T) {
 	fillTo(t, filepath.Join(disk, "second"), 5)
 	r.says("nodes", "ready, disk nearly full")
 	r.says("metrics --rack-wide --json --query slipway_node_disk_free_bytes/slipway_node_disk_bytes<0.1", "node1")
-	r.Must("scale", "web", "--count", "2", "--wait=false", "-a", "shop")
-	r.says("explain web -a shop", "short of free disk space")
+	r.Must("scale", "web", "--count", "2", "-a", "shop") // the only node uses the space that it has left
 	// Postgres ends by itself if it needs a file for its WAL while the disk is full. The rack must not end it.
 	if now := r.only("store", ""); now != database {
 		if why := r.Must("why", "-a", "store", string(database)); strings.Contains(why, "the disk of its node is") {
