@@ -1,0 +1,131 @@
+package cluster
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/e2e/need"
+	"slipway/e2e/rig"
+	"slipway/internal/space"
+	"slipway/internal/space/statfs"
+)
+
+// cacheHog leaves 1.5 GB in the build cache whenever its page changes, as node_modules or a compiler's output would.
+const cacheHog = `FROM busybox AS build
+COPY index.html /w/
+RUN fallocate -l 1500M /work
+
+FROM busybox
+COPY --from=build /w /w
+CMD ["httpd","-f","-p","3000","-h","/w"]
+`
+
+// oneMachine is a server and a node that share a disk of 38 GiB.
+type oneMachine struct {
+	*rack
+	disk string
+}
+
+func startOneMachine(t *testing.T) *oneMachine {
+	t.Helper()
+	disk := loopDisk(t, "38G")
+	cfg := rig.Config{Servers: 1, Nodes: 1, Together: true, Data: []string{filepath.Join(disk, "server"), disk}}
+	m := &oneMachine{&rack{rig.Start(t, cfg)}, disk}
+	m.BaseImages("busybox")
+	return m
+}
+
+func (m *oneMachine) measure() space.Disk {
+	m.T.Helper()
+	d, err := statfs.Measure(m.disk)
+	m.must(err)
+	return d
+}
+
+func (m *oneMachine) deployPage(dockerfile string, version int) {
+	m.T.Helper()
+	dir := m.source("services: {web: {build: ., port: 3000, init: true, deployment: {watch: 1}, " +
+		"scale: {cpu: 10, memory: 32}}}\n")
+	m.must(os.WriteFile(filepath.Join(dir, "Dockerfile"), []byte(dockerfile), 0o644))
+	m.must(os.WriteFile(filepath.Join(dir, "index.html"), fmt.Append(nil, "version ", version), 0o644))
+	m.Must("deploy", dir, "-a", "shop")
+}
+
+// fillUp takes the last free byte.
+func (m *oneMachine) fillUp() {
+	m.T.Helper()
+	m.Await("a full disk", time.Minute, func() (string, bool) {
+		f, err := os.CreateTemp(m.disk, "filler")
+		m.must(err)
+		defer f.Close()
+		err = syscall.Fallocate(int(f.Fd()), 0, 0, int64(m.measure().Free+api.MiB)) // it keeps what it got
+		return fmt.Sprint(m.measure().Free, err), m.measure().Free == 0
+	})
+}
+
+// TestTheBuildCacheGivesWay: builds leave as much as the disk has free, and then other data takes the rest.
+func TestTheBuildCacheGivesWay(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	m := startOneMachine(t)
+	const free = 20_000 * api.MiB
+	allocate(t, filepath.Join(m.disk, "data"), int64(m.measure().Free-free))
+	for version := range 13 {
+		m.deployPage(cacheHog, version)
+	}
+	m.Await("a cache within its budget", time.Minute, func() (string, bool) {
+		d := m.measure()
+		taken := free - d.Free
+		return taken.String(), taken > api.GiB && taken < d.Budget(api.DiskBuildCache)+256*api.MiB
+	})
+	m.Servers()[0].Stop()
+	m.fillUp()
+	m.Await("room, without a server or a build", time.Minute, func() (string, bool) {
+		return m.measure().Free.String(), m.measure().Free > api.GiB
+	})
+	m.Launch()
+	m.must(os.Remove(filepath.Join(m.disk, "data")))
+	m.deployPage(cacheHog, 13)
+}
+
+// TestOneMachineFullOfLiveData: a user can still act while the disk is nearly full, and the apps come back after a
+// reboot with no free byte.
+func TestOneMachineFullOfLiveData(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	const dockerfile = "FROM busybox\nCOPY index.html /w/\nCMD exec httpd -f -p 3000 -h /w\n"
+	const page = "exec web -a shop -- wget -qO- http://127.0.0.1:3000"
+	m := startOneMachine(t)
+	m.BaseImages("postgres")
+	m.Must("rack", "resources", "create", "postgres", "--name", "store", "version=15", "cpu=50", "mem=128", "storage=1")
+	m.deployPage(dockerfile, 1)
+	first, err := m.Processes(t.Context(), client.ProcessFilter{App: "shop", Service: "web"})
+	m.must(err)
+	fillTo(t, filepath.Join(m.disk, "data"), 7)
+	m.says("nodes", "disk nearly full")
+	m.deployPage(dockerfile, 2)
+	m.Must("releases", "rollback", string(first[0].Release), "-a", "shop")
+	m.Must("restart", "-a", "shop")
+	m.mentions(m.Must("run", "web", "-a", "shop", "--", "cat", "/w/index.html"), "version 1")
+
+	server, node := m.Servers()[0], m.Nodes()[0]
+	for range 2 {
+		database := m.only("store", "")
+		server.Kill()
+		m.must(node.PowerOff())
+		m.fillUp()
+		m.must(node.PowerOn())
+		m.Await("room for the server, which systemd would restart until then", time.Minute, func() (string, bool) {
+			return node.Output(), m.measure().Free > 0
+		})
+		m.Launch()
+		m.says(page, "version 1")
+		m.only("store", database)
+	}
+}
