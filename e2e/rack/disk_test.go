@@ -96,6 +96,7 @@ func (r *rack) appFillsDisk() {
 	out, code := "", 0
 	big := strings.Repeat("x", 32<<10)
 	r.Await("refusal", 20*time.Second, func() (string, bool) { // some changes may still fit
+		r.ask("shop", "/fill") // the node deletes its build cache to make room
 		out, code = r.Slipway("env", "set", "VERSION="+big, "-a", "shop")
 		big = big[1:] // the same change would not be one
 		return out, code != 0
