@@ -233,6 +233,7 @@ func New(cfg Config) (*Agent, error) {
 	a.files = files.New(files.Config{Dir: filepath.Join(cfg.Dir, "volumes"), Freezer: cfg.Runtime, Users: a.usersOf,
 		Starting: a.isStarting, Pull: a.pull, Strays: a.strays.store})
 	a.space.measured = make(chan []fileSystem, 1)
+	a.space.unstarted = make(chan struct{}, 1)
 	a.pins = newImagePins(cfg.Now)
 	a.leases = newLeaseKeeper(cfg)
 	a.revived = map[string]bool{}

@@ -26,6 +26,16 @@ func BallastOf(dir string) Ballast { return Ballast(filepath.Join(dir, "ballast"
 
 // Release gives up half of the ballast if less than that is free. The rest is for the next time.
 func (b Ballast) Release() error {
+	return b.shrink(func(size, _ api.Bytes) api.Bytes { return size / 2 })
+}
+
+// lend gives up enough to start some containers, if less than that is free. Half of the ballast stays for a reboot.
+func (b Ballast) lend() error {
+	return b.shrink(func(size, whole api.Bytes) api.Bytes { return min(whole/8, size-whole/2) })
+}
+
+// shrink gives up a part of the ballast, unless as much is free already. part gets its current and its full size.
+func (b Ballast) shrink(part func(size, whole api.Bytes) api.Bytes) error {
 	info, err := os.Stat(string(b))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -33,13 +43,18 @@ func (b Ballast) Release() error {
 	if err != nil {
 		return err
 	}
-	half := info.Size() / 2
 	d, err := statfs.Measure(string(b))
-	if err != nil || d.Free >= api.Bytes(half) {
+	if err != nil {
 		return err
 	}
-	return os.Truncate(string(b), half)
+	given := part(api.Bytes(info.Size()), ballastSize(d))
+	if d.Free >= given {
+		return nil
+	}
+	return os.Truncate(string(b), info.Size()-int64(given))
 }
+
+func ballastSize(d space.Disk) api.Bytes { return min(d.At(space.Full), ballastMax) }
 
 // fill brings the ballast to its full size if the disk has room for that.
 func (b Ballast) fill() error {
@@ -47,7 +62,7 @@ func (b Ballast) fill() error {
 		return nil
 	}
 	d, err := statfs.Measure(filepath.Dir(string(b)))
-	size := min(d.At(space.Full), ballastMax)
+	size := ballastSize(d)
 	if err != nil || size == 0 || d.Room() < size {
 		return err
 	}

@@ -28,8 +28,9 @@ type storedLogs interface {
 
 // spaceKeeper is what other goroutines tell keepSpace.
 type spaceKeeper struct {
-	measured chan []fileSystem // the newest measurement; capacity 1
-	due      atomic.Bool       // the next measurement gets a plan, however much is free
+	measured  chan []fileSystem // the newest measurement; capacity 1
+	unstarted chan struct{}     // capacity 1: a process could not be started
+	due       atomic.Bool       // the next measurement gets a plan, however much is free
 }
 
 // keepSpace carries out space.Plan for each file system, and removes old images, until ctx ends. It needs no server.
@@ -43,6 +44,10 @@ func (a *Agent) keepSpace(ctx context.Context) {
 		case <-collect:
 			a.collectImages(ctx)
 			a.space.due.Store(true)
+		case <-a.space.unstarted:
+			if err := a.cfg.Disks.Ballast.lend(); err != nil {
+				a.log.Warn("reserved disk space not released", "err", err)
+			}
 		case all := <-a.space.measured:
 			due := a.space.due.Swap(false)
 			for _, f := range all {

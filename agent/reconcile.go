@@ -56,6 +56,9 @@ func (a *Agent) report(id api.ProcessID, s api.ProcessReport) {
 	a.mu.Lock()
 	a.states[id] = s.ProcessStatus
 	a.mu.Unlock()
+	if s.State == api.StateFailed && s.Started.IsZero() {
+		keepNewest(a.space.unstarted, struct{}{})
+	}
 	a.reports.add(id, s)
 }
 
