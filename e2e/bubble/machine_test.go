@@ -51,6 +51,11 @@ type machine struct {
 	leaderless atomic.Bool
 	// removed means that it is no longer a node of the rack, so its router keeps its last table.
 	removed atomic.Bool
+	// capacity and reserved are what the next agent reports of the machine.
+	capacity, reserved api.Amount
+	// memory returns how much a process uses; nil means 1 MiB. Set it before the agent starts.
+	memory   func(*api.Assignment) api.Bytes
+	assigned sync.Map // the assignment of each process that got a network, by its ID
 }
 
 // line is the network connection of a machine. Its zero value holds nothing back.
@@ -101,6 +106,7 @@ func (c lineConn) Write(b []byte) (int, error) {
 
 func newMachine(r *rack, name string) *machine {
 	m := &machine{rack: r, id: api.NodeID(name), name: name, dir: filepath.Join(r.dir, name), engine: fake.New(), router: newRouter()}
+	m.capacity = api.Amount{CPU: 4000, Memory: 8 * api.GiB, Disk: 100 * api.GiB}
 	if err := os.MkdirAll(m.dir, 0o700); err != nil {
 		r.t.Fatal(err)
 	}
@@ -121,7 +127,7 @@ func (m *machine) startAgent() {
 		Builder: builder{m, store}, Ingress: m.router, Isolation: &m.firewall, Streams: ports{agent.NewStreams(m.engine, store), m.rack.ledger}, Now: time.Now, Log: m.rack.log(m.name),
 		Node: api.Node{
 			ID: m.id, Name: m.name, Version: m.version, Addr: "10.0.0.1", BootID: fmt.Sprint(m.boot),
-			Capacity: api.Amount{CPU: 4000, Memory: 8 * api.GiB, Disk: 100 * api.GiB},
+			Capacity: m.capacity, Reserved: m.reserved,
 		},
 	})
 	if err != nil {
@@ -234,6 +240,15 @@ func (g guarded) Start(ctx context.Context, id api.ProcessID) (pid int, err erro
 	return g.Engine.Start(ctx, id)
 }
 
+// Stats reports the memory that the test has chosen.
+func (g guarded) Stats(ctx context.Context, id api.ProcessID) (runtime.Stats, error) {
+	stats, err := g.Engine.Stats(ctx, id)
+	if a, ok := g.m.assigned.Load(id); ok && g.m.memory != nil {
+		stats.Memory = g.m.memory(a.(*api.Assignment))
+	}
+	return stats, err
+}
+
 // Create notes what a container gets.
 func (g guarded) Create(ctx context.Context, s runtime.Spec) error {
 	g.m.mounts.Store(s.ID, s.Mounts)
@@ -248,6 +263,7 @@ type networks struct {
 }
 
 func (n *networks) Add(_ context.Context, a *api.Assignment) (runtime.Network, string, error) {
+	n.m.assigned.Store(a.Process, a)
 	if l := n.m.rack.ledger; l != nil {
 		return runtime.Network{}, l.assign(a, n.m.name), nil
 	}
