@@ -275,6 +275,8 @@ type Scale struct {
 	Max   int `json:"max"`
 	// Ask is what the scheduler reserves for one copy.
 	Ask Amount `json:"ask"`
+	// Defaults says which parts of Ask nobody wrote. The rack sets it in releases.
+	Defaults Defaults `json:"defaults,omitzero" since:"14"`
 	// CPULimit limits processor time; 0 means no limit. MemoryLimit limits memory; 0 means Ask.Memory.
 	CPULimit    MilliCPU `json:"cpu_limit,omitempty"`
 	MemoryLimit Bytes    `json:"memory_limit,omitempty"`
@@ -412,6 +414,8 @@ type Service struct {
 	Done bool `json:"done,omitzero" since:"13"`
 	// Seen has what nodes have noticed about its copies, and the manifest does not say. It is never changed in place.
 	Seen map[ProcessID]*Seen `json:"seen,omitempty" since:"13"`
+	// Measured is how much memory its processes use, if their memory size is a default.
+	Measured MemoryUse `json:"measured,omitzero" since:"14"`
 	// Auto is the last count that autoscaling asked for; nil if it never did.
 	Auto *AutoCount `json:"auto,omitempty" since:"4"`
 	// Certificate is the ID of the certificate that somebody chose for the domains; "" leaves it to the manifest.

@@ -234,12 +234,12 @@ func (c *converter) arguments(s types.ServiceConfig, d *database) ([]string, err
 
 // writeOptions writes the memory and the CPU of a resource.
 func writeOptions(t *draft.Table, d *database, a amounts) {
-	limit := cmp.Or(a.memoryLimit, memoryLimit)
 	t.Number("cpu", cmp.Or(a.cpu, cpuReserved))
-	reserved := int64(2 * memoryReserved)
+	reserved := int64(manifest.ComposeDatabaseMemory)
 	if d.isRedis() {
 		reserved = memoryReserved
 	}
+	limit := a.limit(reserved)
 	t.Number("mem", min(cmp.Or(a.memory, reserved), limit))
 	t.Number("limit", limit)
 }

@@ -8,14 +8,15 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"slipway/cmd/slipway/draft"
+	"slipway/manifest"
 )
 
 // In Compose a service reserves nothing and has no limit, unless it says so. Here it reserves little, so that ten fit
 // on a small machine, and its limit is more than a machine has.
 const (
-	cpuReserved    = 50      // thousandths of a core
-	memoryReserved = 128     // MB
-	memoryLimit    = 1 << 20 // MB
+	cpuReserved    = manifest.ComposeCPU
+	memoryReserved = manifest.ComposeMemory
+	memoryLimit    = manifest.ComposeNoLimit
 )
 
 // amounts are what a service reserves and may use. 0 means that it does not say.
@@ -34,6 +35,15 @@ func amountsOf(s types.ServiceConfig) amounts {
 	}
 }
 
+// limit returns the memory limit of a service whose default memory is given. The rack recognizes default sizes by
+// memoryLimit, so a service that asks for exactly such a size gets a slightly different limit.
+func (a amounts) limit(defaultMemory int64) int64 {
+	if a.cpu == cpuReserved || a.memory == defaultMemory {
+		return cmp.Or(a.memoryLimit, memoryLimit-1)
+	}
+	return cmp.Or(a.memoryLimit, memoryLimit)
+}
+
 func megabytes(size types.UnitBytes) int64 { return max(0, (int64(size)+1<<20-1)>>20) }
 
 // writeScale writes the number of copies and what each gets.
@@ -45,7 +55,7 @@ func (c *converter) writeScale(service *draft.Table, s types.ServiceConfig) {
 	if s.GetScale() != 1 {
 		t.Number("count", int64(s.GetScale()))
 	}
-	limit := cmp.Or(a.memoryLimit, memoryLimit)
+	limit := a.limit(memoryReserved)
 	t.Number("cpu", min(cmp.Or(a.cpu, cpuReserved), cmp.Or(a.cpuLimit, math.MaxInt32)))
 	t.Number("memory", min(cmp.Or(a.memory, memoryReserved), limit))
 	t.Table("limit").Number("memory", limit)
