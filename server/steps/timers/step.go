@@ -2,6 +2,7 @@ package timers
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"slipway/api"
@@ -18,6 +19,7 @@ const lateMax = 24 * time.Hour
 func Step(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command, _ time.Time) {
 	for t := range v.TimersDue(in.Now) {
 		if cmd, ok := decide(v, t, in); ok {
+			cmds = append(cmds, dropStale(v, t)...)
 			cmds = append(cmds, cmd)
 		}
 	}
@@ -88,6 +90,8 @@ func decide(v *state.View, t *state.Timer, in steps.Input) (state.RunTimer, bool
 		cmd.Note = "the app is stopped while its database moves"
 	case running && spec.Concurrency == "forbid":
 		cmd.Note = "the run before has not ended"
+	case spec.Concurrency != "replace" && waits(v, a, spec):
+		cmd.Note = "the previous run is still waiting to start"
 	default:
 		cmd.Replace = running && spec.Concurrency == "replace"
 		cmd.Processes = v.TimerProcesses(a, spec, cmd.Due, "timer "+string(t.Name), in.IDs)
@@ -102,4 +106,43 @@ func decide(v *state.View, t *state.Timer, in steps.Input) (state.RunTimer, bool
 func stopped(v *state.View, a *api.App, t *api.Timer) bool {
 	spec, ok := v.Spec(a.Release, t.Service)
 	return ok && spec.Scale.Stopped
+}
+
+// waits reports whether a run of a timer from the active release has not started yet.
+func waits(v *state.View, a *api.App, t *api.Timer) bool {
+	if t.Job != "" {
+		for j := range v.JobsOpen() {
+			if j.App == a.Name && j.Timer == t.Name && j.Release == a.Release && j.Active() && j.Started.IsZero() {
+				return true
+			}
+		}
+	}
+	return slices.ContainsFunc(unplaced(v, a.Name, t.Name), func(p *api.Process) bool { return p.Release == a.Release })
+}
+
+// dropStale stops the waiting runs of a timer except the newest one of the active release. A run of an earlier release
+// may never fit, and an older version of the rack may have left many.
+func dropStale(v *state.View, t *state.Timer) (cmds []state.Command) {
+	a, _ := active(v, t)
+	all := unplaced(v, t.App, t.Name)
+	var newest time.Time
+	for _, p := range all {
+		newest = steps.Later(newest, p.Run.Due)
+	}
+	for _, p := range all {
+		if scheduled := !p.Run.Due.IsZero(); scheduled && (p.Release != a.Release || p.Run.Due.Before(newest)) {
+			cmds = append(cmds, state.StopProcess{Process: p.ID, Reason: "a later run of the timer replaces it"})
+		}
+	}
+	return cmds
+}
+
+// unplaced returns the processes of a timer that have no node.
+func unplaced(v *state.View, app api.AppName, timer api.TimerName) (all []*api.Process) {
+	for p := range v.Pending() {
+		if p.App == app && p.RunOf(timer) {
+			all = append(all, p)
+		}
+	}
+	return all
 }
