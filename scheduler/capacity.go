@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"slipway/api"
+	"slipway/internal/room"
 )
 
 // Capacity returns the total, used and free capacity of each pool, sorted by name.
@@ -25,6 +26,9 @@ func Capacity(s State) []api.Capacity {
 		}
 		used := s.Used(n.ID).Amount
 		free := n.Available().Sub(used)
+		if free != room.Positive(free) && s.Overcommits() {
+			free = room.Positive(room.Free(s, n))
+		}
 		if c.Eligible == 0 || free.Memory > c.Largest.Memory {
 			c.Largest, c.On = free, n.ID
 		}

@@ -35,6 +35,8 @@ type Cluster struct {
 
 	balancers func() []api.HostPort // see Input
 
+	ledger ledger
+
 	// Buffers of searches, kept for reuse.
 	ranked          [][]ranked
 	specials, dirty []int32
@@ -91,6 +93,7 @@ const shapesMax = 256
 func NewCluster(s State) *Cluster {
 	c := &Cluster{index: map[api.NodeID]int32{}, classes: map[string]int32{},
 		shapes: map[string]*shape{}, many: manyBuckets, sick: map[int32]string{}}
+	c.ledger = ledger{slack: map[int32]slack{}, read: map[api.ServiceKey]sizing{}}
 	for n := range s.Nodes() {
 		c.load(s, n)
 	}
@@ -127,6 +130,7 @@ func (c *Cluster) load(s State, n *api.Node) {
 		c.nodes[i], m.class, m.avail, m.status = n, c.classOf(n), n.Available(), statusOf(n)
 		c.loadConditions(i, n)
 	}
+	delete(c.ledger.slack, i)
 	used := s.Used(n.ID)
 	c.table[i].free, c.held[i] = c.table[i].avail.Sub(used.Amount), used.Grant
 	c.table[i].addresses = freeAddresses(n, used)
@@ -215,6 +219,7 @@ func (c *Cluster) take(i int32, sh *shape, g *api.Grant) {
 // dropReservations drops those of the last plan. They count only if the plan was applied, and are then part of the
 // state.
 func (c *Cluster) dropReservations(s State) {
+	c.ledger.dropPlan()
 	touched := c.touched
 	c.touched = nil
 	slices.Sort(touched)

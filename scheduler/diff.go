@@ -31,7 +31,8 @@ type diff struct {
 	live []*api.Process // those that hold resources
 	// history is the history of all slots. It is nil until needed, because in most passes no copy is missing.
 	history map[slotKey]slotHistory
-	lookups int // number of slots looked up so far
+	last    map[int]*api.Process // see lastIn
+	lookups int                  // number of slots looked up so far
 	// alive counts live copies and those placed by this plan. A singleton must never have two.
 	alive     int
 	singleton bool
@@ -145,6 +146,8 @@ func copies(s State, k api.ServiceKey) []*api.Process {
 // request describes the copies of one release for a search.
 func (d *diff) request(s State, spec *api.ServiceSpec, release api.ReleaseID) *request {
 	q := &request{key: d.svc.Key, spec: spec, ask: d.svc.Override.Apply(spec.Scale).Ask, priority: priorityOf(s, d.svc)}
+	q.state = s
+	q.process = &api.Process{App: q.key.App, Service: q.key.Service, Kind: api.KindService, Release: release, Ask: q.ask}
 	for _, p := range d.live {
 		if holdsSlot(p, release) && !d.leaves(spec, p) {
 			q.own = append(q.own, p.Node)

@@ -45,6 +45,7 @@ type reasons struct {
 	largest api.Amount         // largest free amount of each resource on nodes with too little
 	prefix  string             // why only some nodes are considered
 	hints   map[refusal]string // suggestions for names that match no node
+	advice  string             // what to change if room is lacking
 }
 
 func newReasons(ask api.Amount) *reasons {
@@ -53,6 +54,13 @@ func newReasons(ask api.Amount) *reasons {
 
 // why returns the reasons why a search found no node.
 func (s *search) why() *reasons {
+	r := s.refusals()
+	r.advice = s.advice(r)
+	return r
+}
+
+// refusals counts the nodes that do not take the process, by reason.
+func (s *search) refusals() *reasons {
 	if s.q.volumeNode != "" {
 		return s.whyNotVolumeNode()
 	}
@@ -61,7 +69,15 @@ func (s *search) why() *reasons {
 	if len(s.c.inOrder()) == 0 {
 		r.held["the rack has no nodes"]++
 	}
+	byUse := s.countsByUse()
+	if byUse { // the shape knows only the full sizes
+		maps.DeleteFunc(r.nodes, func(no refusal, _ int) bool { return no.kind == notEnough })
+		r.largest = api.Amount{}
+	}
 	for i, at := range s.sh.nodeResults {
+		if byUse && s.sh.isShort(int32(i)) {
+			s.refuseShort(&r, int32(i))
+		}
 		if at.why == candidate {
 			if no := s.serviceRefusal(int32(i)); no != (refusal{}) {
 				r.nodes[no]++
@@ -111,6 +127,8 @@ func (s *search) whyNotVolumeNode() *reasons {
 		if no := s.serviceRefusal(i); no != (refusal{}) {
 			r.nodes[no]++
 		}
+	case s.sh.isShort(i):
+		s.refuseShort(r, i)
 	case why >= 0:
 		r.refuse(s.sh.causes[why], s.c.table[i].free)
 	}
@@ -171,6 +189,7 @@ func (r *reasons) merge(o *reasons, n int) {
 		r.held[why] += n
 	}
 	r.ask, r.largest, r.prefix, r.hints = o.ask, o.largest, o.prefix, o.hints
+	r.advice = cmp.Or(o.advice, r.advice)
 }
 
 // sentence returns the reasons for users, the most frequent first: "1 waiting: not enough memory on 3 nodes (needs 512
@@ -201,6 +220,9 @@ func (r *reasons) causes() string {
 	var texts []string
 	for _, p := range parts {
 		texts = append(texts, p.text)
+	}
+	if r.advice != "" {
+		texts = append(texts, r.advice)
 	}
 	return r.prefix + strings.Join(texts, "; ")
 }

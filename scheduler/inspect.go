@@ -91,7 +91,8 @@ func (s *search) filters() ([]api.Filter, []int32) {
 		if !known {
 			k = len(all)
 			at[no] = k
-			all = append(all, api.Filter{Name: no.name(), Text: s.c.hint(no, no.text(s.sh.ask))})
+			need, _ := s.amounts(i)
+			all = append(all, api.Filter{Name: no.name(), Text: s.c.hint(no, no.text(need))})
 		}
 		f := &all[k]
 		f.Removed++
@@ -110,6 +111,8 @@ func (s *search) refusal(i int32) refusal {
 	switch why := s.sh.nodeResults[i].why; {
 	case s.q.volumeNode != "" && s.q.volumeNode != s.c.ids[i]:
 		return refusal{volumeElsewhere, s.volumeNodeName()}
+	case s.sh.isShort(i):
+		return s.shortage(i)
 	case s.sh.isLastChoice(i) && !s.shuns(i):
 	case why >= 0 && (s.sh.causes[why] != diskFull || s.minds(i)):
 		return s.sh.causes[why]
@@ -119,6 +122,12 @@ func (s *search) refusal(i int32) refusal {
 
 // rating compares candidates in the order of placement: spread, score, tie, name.
 func (s *search) rating(a, b int32) int {
+	switch shortA, shortB := s.sh.isShort(a), s.sh.isShort(b); {
+	case shortB && (!shortA || s.roomier(a, b)):
+		return -1
+	case shortA:
+		return 1
+	}
 	if s.level != nil {
 		if c := cmp.Compare(s.level[s.sh.nodeResults[a].bucket], s.level[s.sh.nodeResults[b].bucket]); c != 0 {
 			return c
@@ -152,7 +161,11 @@ func (s *search) score(i int32) api.Score {
 		add("affinity", int64(s.sh.classResultOf(c, i).affinity), "%d of 100", affinity(s.q.spec, c.nodes[i]))
 	}
 	points := fit(c.table[i].avail, c.table[i].free, s.sh.ask, s.sh.strategy)
-	add("fit", points, "strategy %s, %s and %s are free", s.sh.strategy, c.table[i].free.CPU, c.table[i].free.Memory)
+	if _, free := s.amounts(i); s.sh.isShort(i) {
+		add("fit", points, "%s are free if default sizes count by measured use", free.Memory)
+	} else {
+		add("fit", points, "strategy %s, %s and %s are free", s.sh.strategy, free.CPU, free.Memory)
+	}
 	if n := c.marks[i].own; n > 0 {
 		add("own copies", -pointsOwn*int64(n), "%d of the same release", n)
 	}
@@ -238,7 +251,7 @@ func (s *search) shortcomings(i int32) []api.Shortcoming {
 			add(refusal{badStatus, state.word})
 		}
 	}
-	free, ask := s.c.table[i].free, s.sh.ask
+	ask, free := s.amounts(i)
 	out = append(out,
 		lack("memory", int64(ask.Memory), int64(free.Memory), func(n int64) string { return api.Bytes(n).String() })...)
 	out = append(out,

@@ -135,7 +135,7 @@ func TestFarTooManyCopies(t *testing.T) {
 	for _, g := range plan.Place {
 		placed += len(g.Copies)
 	}
-	const says = "999976 waiting: not enough memory on 3 nodes (needs 1 GiB, largest free 0 B)"
+	const says = "999976 waiting: not enough memory on 3 nodes (needs 1 GiB, largest free 0 B); lower scale.memory, stop a service, or add a node"
 	if placed != 24 || !strings.HasSuffix(plan.Waiting[key("web")], says) {
 		t.Errorf("placed %d: %s", placed, plan.Waiting[key("web")])
 	}
@@ -173,8 +173,8 @@ func TestAMillionOfThreeNodes(t *testing.T) {
 		placed int
 		says   string
 	}{
-		{24, "999976 waiting: not enough memory on 3 nodes (needs 1 GiB, largest free 0 B)"},
-		{0, "999976 waiting: not enough memory on 3 nodes (needs 1 GiB, largest free 0 B)"},
+		{24, "999976 waiting: not enough memory on 3 nodes (needs 1 GiB, largest free 0 B); lower scale.memory, stop a service, or add a node"},
+		{0, "999976 waiting: not enough memory on 3 nodes (needs 1 GiB, largest free 0 B); lower scale.memory, stop a service, or add a node"},
 	} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)

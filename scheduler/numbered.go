@@ -58,6 +58,9 @@ func (r *run) number(
 	defer nodes.done()
 	i, grant, ok := nodes.next(slot)
 	if !ok {
+		i, grant, ok = r.nextAsSuccessor(d, nodes, slot, h)
+	}
+	if !ok {
 		why := nodes.why()
 		if r.makeRoom(nodes, 1, waiting) > 0 {
 			waiting.merge(why, 1)

@@ -28,7 +28,9 @@ func (r *run) perNode(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reaso
 		others[id]++
 	}
 	why := newReasons(q.ask)
-	for _, i := range c.emptiest(others) {
+	nodes := newSearch(c, sh, q)
+	defer nodes.done()
+	for _, i := range c.emptiest(sh, others) {
 		n := c.nodes[i]
 		if missing <= 0 {
 			return
@@ -36,7 +38,11 @@ func (r *run) perNode(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reaso
 		if has[n.ID] {
 			continue
 		}
-		if no := sh.nodeResults[i].why; no >= 0 && !sh.suitsButForDisk(i) {
+		if sh.isShort(i) && !nodes.fitsByUse(i) && !r.succeedsOn(d, nodes, i) {
+			nodes.refuseShort(why, i)
+			continue
+		}
+		if no := sh.nodeResults[i].why; no >= 0 && !sh.suitsButForDisk(i) && !sh.isShort(i) {
 			why.refuse(sh.causes[no], c.table[i].free)
 			continue
 		}
@@ -47,13 +53,14 @@ func (r *run) perNode(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reaso
 			r.holdBack(slot, at, h, waiting)
 			continue
 		}
-		g, _ := c.grant(spec, i, api.Usage{Grant: c.held[i]}, slot)
-		cp := r.copy(slot, n.ID, h, g)
-		c.take(i, sh, g)
+		c.ledger.overcommits = c.ledger.overcommits || sh.isShort(i)
+		nodes.mark(i)
+		cp := r.copy(slot, n.ID, h, nodes.place(i, slot))
 		kept = append(kept, &api.Process{ID: cp.ID, Slot: slot, Node: n.ID})
 		r.place(d.svc.Key, w.Release, q.ask, cp, 0)
 	}
 	if missing > 0 {
+		why.advice = nodes.advice(why)
 		waiting.merge(why, missing)
 	}
 }
@@ -84,11 +91,12 @@ func (r *run) stopExtra(d *diff, spec *api.ServiceSpec, running []*api.Process, 
 	return slices.DeleteFunc(kept, func(p *api.Process) bool { return slices.Contains(surplus, p) })
 }
 
-// emptiest returns the nodes, sorted by their number of copies of other releases.
-func (c *Cluster) emptiest(others map[api.NodeID]int) []int32 {
+// emptiest returns the nodes, sorted by their number of copies of other releases. Those without room in full come last.
+func (c *Cluster) emptiest(sh *shape, others map[api.NodeID]int) []int32 {
 	nodes := slices.Clone(c.inOrder())
 	slices.SortStableFunc(nodes, func(a, b int32) int { return others[c.ids[a]] - others[c.ids[b]] })
-	return nodes
+	short := slices.DeleteFunc(slices.Clone(nodes), func(i int32) bool { return !sh.isShort(i) })
+	return append(slices.DeleteFunc(nodes, sh.isShort), short...)
 }
 
 // slotOn returns the slot that the node had before, or the lowest one that no node has had.

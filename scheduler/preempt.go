@@ -104,6 +104,7 @@ func (r *run) awaitRoom(nodes *search, missing int, waiting *reasons) int {
 func (r *run) promise(nodes *search, i int32, waiting *reasons) {
 	r.promised[i] = true
 	r.cluster.take(i, nodes.sh, nil) // or services with a lower priority would take the free part
+	r.cluster.ledger.note(i, nodes.q.process)
 	nodes.dirty = append(nodes.dirty, i)
 	nodes.addCopies(i, 1)
 	if slices.ContainsFunc(r.ending(i), isTask) {
@@ -156,7 +157,8 @@ func (r *run) fitsWithout(nodes *search, i int32, gone []*api.Process) bool {
 		free, addresses = free.Add(p.Ask), addresses+p.Kind.Addresses()
 		held = held.Sub(api.Amount{}, p.Grant)
 	}
-	if !nodes.q.ask.Fits(free) || addresses < nodes.sh.addresses || nodes.serviceRefusal(i) != (refusal{}) {
+	fits := nodes.q.ask.Fits(free) || nodes.fitsByUseWithout(i, gone)
+	if !fits || addresses < nodes.sh.addresses || nodes.serviceRefusal(i) != (refusal{}) {
 		return false
 	}
 	if spec := nodes.q.spec; len(spec.Devices)+len(spec.HostPorts) > 0 {
@@ -206,7 +208,7 @@ func (r *run) evictable(i int32, mine int, me api.ServiceKey) ([]*api.Process, m
 		}
 		spec, ok := r.state.Spec(p.Release, p.Service)
 		svc, inForce := r.state.Service(p.Key())
-		if !ok || !inForce || spec.Singleton || spec.Agent || keepsData(spec) {
+		if !ok || !inForce || !mayBeEvicted(spec) {
 			continue
 		}
 		mine := mine
@@ -222,6 +224,10 @@ func (r *run) evictable(i int32, mine int, me api.ServiceKey) ([]*api.Process, m
 		return cmp.Or(cmp.Compare(priority[a.ID], priority[b.ID]), b.Created.Compare(a.Created), cmp.Compare(a.ID, b.ID))
 	})
 	return out, priority
+}
+
+func mayBeEvicted(spec *api.ServiceSpec) bool {
+	return !spec.Singleton && !spec.Agent && !keepsData(spec)
 }
 
 // exact compares all sets of victims and returns the cheapest.

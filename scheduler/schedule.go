@@ -44,6 +44,10 @@ type State interface {
 	TeamOf(app api.AppName) *api.Team
 	// BuildLacks says why the quota of its team keeps a build waiting, if planned others start too; "" if it does not.
 	BuildLacks(p *api.Process, planned int) string
+	// Overcommits reports whether the sizes of a node's processes may add up to more than the node has.
+	Overcommits() bool
+	// CanGrow reports whether a pool will get another node if a process waits for one.
+	CanGrow(pool api.PoolName) bool
 }
 
 // Input holds what a pure function cannot get itself.
@@ -71,6 +75,7 @@ func (c *Cluster) Schedule(
 	s State, services []api.ServiceKey, pending []*api.Process, in Input,
 ) (plan api.Plan, wake time.Time) {
 	c.dropReservations(s)
+	c.remeasure(s, services)
 	c.balancers = in.Balancers
 	r := &run{state: s, in: in, cluster: c, victims: map[api.ProcessID]bool{}, promised: map[int32]bool{}}
 	r.plan.Waiting = make(map[api.ServiceKey]string, len(services))
@@ -89,6 +94,7 @@ func (c *Cluster) Schedule(
 		r.arrive(a)
 	}
 	r.plan.Evicted = r.victims
+	r.plan.Overcommits = c.ledger.overcommits
 	return r.plan, r.wake
 }
 
@@ -103,22 +109,23 @@ type run struct {
 	hasTasks map[int32]bool                // see runsTasks
 	// settled has the nodes where this plan places processes with volumes, by their home.
 	settled map[api.ServiceKey]api.NodeID
+	crashed []placement // see keepRoomOf
 	draft
 }
 
-// inOrder returns the services, highest priority first.
+// inOrder returns the services in the order in which they get room.
 func (r *run) inOrder(keys []api.ServiceKey) []*api.Service {
 	type ordered struct {
-		svc      *api.Service
-		priority int
+		svc  *api.Service
+		rank int
 	}
 	all := make([]ordered, 0, len(keys))
 	for _, k := range keys {
 		if svc, ok := r.state.Service(k); ok {
-			all = append(all, ordered{svc, priorityOf(r.state, svc)})
+			all = append(all, ordered{svc, r.rankOf(svc, len(keys) > 1)})
 		}
 	}
-	slices.SortStableFunc(all, func(a, b ordered) int { return cmp.Compare(b.priority, a.priority) })
+	slices.SortStableFunc(all, func(a, b ordered) int { return cmp.Compare(b.rank, a.rank) })
 	out := make([]*api.Service, len(all))
 	for i := range all {
 		out[i] = all[i].svc
@@ -160,6 +167,7 @@ func (r *run) service(svc *api.Service) {
 			r.counted(d, spec, w, waiting)
 		}
 	}
+	r.reserveKept(svc.Key)
 	r.plan.Waiting[svc.Key] = waiting.sentence()
 	if waiting.reason != "" {
 		if r.plan.Reasons == nil {
@@ -235,6 +243,9 @@ func (r *run) fillSlots(
 			i, grant, ok = nodes.nextInPlace(d.predecessor(h), slot)
 		}
 		if !ok {
+			i, grant, ok = r.nextAsSuccessor(d, nodes, slot, h)
+		}
+		if !ok {
 			why := nodes.why()
 			if mayEvict {
 				missing = r.makeRoom(nodes, missing, waiting)
@@ -265,6 +276,7 @@ func (r *run) fillSlots(
 func (r *run) holdBack(slot int, at time.Time, h slotHistory, waiting *reasons) {
 	waiting.hold(1, "slot %d is held back until %s after %d failures in a row", slot,
 		at.UTC().Format(time.TimeOnly), h.failures)
+	r.keepRoomOf(h.last)
 	r.wakeAt(at)
 }
 
@@ -282,12 +294,17 @@ func (r *run) copy(slot int, node api.NodeID, h slotHistory, g *api.Grant) api.C
 
 // pending assigns a node to a one-off or a build, or records why there is none.
 func (r *run) pending(p *api.Process) {
-	q := &request{key: p.Key(), spec: &api.ServiceSpec{Name: p.Service}, ask: p.Ask, urgent: 1}
+	q := &request{key: p.Key(), spec: &api.ServiceSpec{Name: p.Service}, ask: p.Ask, urgent: 1, state: r.state}
+	q.enlarged = r.enlarged(p)
+	if q.overlaps = r.overlaps(p); !q.overlaps {
+		q.process = p
+	}
 	if p.Kind == api.KindBuild {
 		if why := r.buildLacks(p); why != "" {
 			r.plan.Pending[p.ID] = why
 			return
 		}
+		q.compiles = !r.onlyCopies(p)
 		q.barred = func(node api.NodeID) string { return r.busyBuilding(p, node) }
 		if b, ok := r.state.Build(p.Build); ok {
 			q.spec.Platforms = b.Platform
@@ -309,19 +326,31 @@ func (r *run) pending(p *api.Process) {
 			q.returns = r.state.Returns(spec.HomeIn(p.App), q.volumeNode, p.Kind)
 		}
 	}
-	home := separate(r.state, p, q)
+	q.home = separate(r.state, p, q)
+	r.assign(p, q)
+}
+
+// assign finds the node for the request of a pending process.
+func (r *run) assign(p *api.Process, q *request) {
 	nodes := newSearch(r.cluster, r.cluster.shapeOfKind(r.state, q.spec, q.ask, p.Kind), q)
 	defer nodes.done()
 	i, grant, ok := nodes.next(0)
 	if !ok {
-		i, grant, ok = nodes.nextBesideData(home)
+		i, grant, ok = nodes.nextBesideData(q.home)
 	}
-	if !ok && home != "" && q.returns {
-		i, grant, ok = nodes.nextOn(home, 0)
+	if !ok && q.home != "" && q.returns {
+		i, grant, ok = nodes.nextOn(q.home, 0)
 	}
 	if !ok {
-		why := nodes.why().causes()
-		r.plan.Pending[p.ID] = cmp.Or(r.displace(nodes), why)
+		if why := r.displace(nodes); why != "" {
+			r.plan.Pending[p.ID] = why
+			return
+		}
+		i, grant, ok = r.nextInTurn(nodes)
+	}
+	if !ok {
+		r.awaitGrowth(nodes)
+		r.plan.Pending[p.ID] = nodes.why().causes()
 		return
 	}
 	node := r.cluster.ids[i]

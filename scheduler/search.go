@@ -24,6 +24,17 @@ type request struct {
 	urgent int
 	// barred returns why a node cannot take this copy, for reasons that are not in its shape. It can be nil.
 	barred func(api.NodeID) string
+
+	// process is the pending process, or what each copy will be like. If it is nil, the request needs room in full.
+	process *api.Process
+	state   State
+	// home is the node with the data in use, for a separate database. bound means that no other node will do.
+	home  api.NodeID
+	bound bool
+	// compiles is set for a build that does more than copy images. For the others, see run.overlaps and run.enlarged.
+	compiles, overlaps, enlarged bool
+	// byUse is set while barred is asked about a node on which default sizes count by measured use.
+	byUse bool
 }
 
 // search finds nodes for copies of one kind, one after the other. Most nodes are ordered by the heaps of the shape,
@@ -48,6 +59,11 @@ type search struct {
 	placed func(api.NodeID)
 	// portion is how many copies in a row a node gets, if it has room for them; 0 means one.
 	portion int32
+	use     *byUse // see countsByUse
+	// behind is what has the turn on a node that could take the process afterwards.
+	behind purpose
+	// guesses means that a node has refused on which copies have not been measured yet.
+	guesses bool
 }
 
 // ranked is a special candidate with its full score.
@@ -288,6 +304,14 @@ func (s *search) sooner(a, b int32) bool {
 
 // next returns the best node for one more copy and reserves its resources. It returns false if no node can take it.
 func (s *search) next(salt int) (int32, *api.Grant, bool) {
+	if i, grant, ok := s.nextInFull(salt); ok {
+		return i, grant, true
+	}
+	return s.nextByUse(salt)
+}
+
+// nextInFull is next among the nodes that have room for all sizes in full.
+func (s *search) nextInFull(salt int) (int32, *api.Grant, bool) {
 	if s.q.volumeNode != "" {
 		return s.nextOn(s.q.volumeNode, salt)
 	}
@@ -322,6 +346,7 @@ func (s *search) next(salt int) (int32, *api.Grant, bool) {
 func (s *search) place(i int32, salt int) *api.Grant {
 	g, _ := s.c.grant(s.sh.spec, i, api.Usage{Grant: s.c.held[i]}, salt)
 	s.c.take(i, s.sh, g)
+	s.c.ledger.note(i, s.q.process)
 	if s.placed != nil {
 		s.placed(s.c.ids[i])
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"slipway/api"
+	"slipway/internal/room"
 )
 
 // sharers returns a service and the others that keep their volumes in its home.
@@ -45,7 +46,7 @@ func (r *run) together(q *request) {
 	if q.volumeNode = r.settled[home]; q.volumeNode != "" {
 		return
 	}
-	need := r.needOf(q.key.App, all)
+	inFull, byUse := r.needOf(q.key.App, all, false), r.needOf(q.key.App, all, true)
 	q.barred = func(id api.NodeID) string {
 		i := r.cluster.index[id]
 		for _, spec := range all {
@@ -53,7 +54,11 @@ func (r *run) together(q *request) {
 				return fmt.Sprintf("not suited to %s, which shares its volumes", spec.Name)
 			}
 		}
-		if !need.Fits(r.cluster.table[i].free) {
+		need, free := inFull, r.cluster.table[i].free
+		if q.byUse {
+			need, free = byUse, room.Positive(r.cluster.freeByUse(r.state, i))
+		}
+		if !need.Fits(free) {
 			return fmt.Sprintf("without %s and %s for all services that share its volumes", need.CPU, need.Memory)
 		}
 		return ""
@@ -61,12 +66,15 @@ func (r *run) together(q *request) {
 }
 
 // needOf returns what services reserve together. Of those that run once, only the largest counts.
-func (r *run) needOf(app api.AppName, specs []*api.ServiceSpec) (all api.Amount) {
+func (r *run) needOf(app api.AppName, specs []*api.ServiceSpec, byUse bool) (all api.Amount) {
 	var once api.Amount
 	for _, spec := range specs {
 		scale := spec.Scale
 		if svc, ok := r.state.Service(api.ServiceKey{App: app, Service: spec.Name}); ok {
 			scale = svc.Scaled(scale)
+		}
+		if byUse {
+			scale.Ask = room.CountedCopy(r.state, app, spec)
 		}
 		if spec.Once {
 			once = api.Amount{CPU: max(once.CPU, scale.Ask.CPU), Memory: max(once.Memory, scale.Ask.Memory)}

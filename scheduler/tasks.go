@@ -18,6 +18,7 @@ type Work struct {
 	Job      api.JobID
 	App      api.AppName
 	Spec     *api.ServiceSpec
+	Release  api.ReleaseID // that has Spec; "" for none
 	Priority int
 	// Ready is how many of its tasks could start, Running how many have a node. Since is when the last one got one.
 	Ready, Running int
@@ -191,11 +192,32 @@ func (r *taskRun) place(w *Work, share float64) bool {
 	if w.Wait.Kind == "" && most > 0 {
 		r.fill(w, q, key, most, share)
 	}
+	if w.Wait.Kind == api.WaitNode {
+		r.fillByUse(w, q, key)
+	}
 	if starves && len(w.On) == 0 && w.Wait.Kind == api.WaitRoom && !r.kept[key] {
 		r.kept[key] = true
 		r.keepRoom(key)
 	}
 	return w.Wait.Kind == "" && len(w.On) < w.Ready
+}
+
+// fillByUse runs one task of a job at a time in the room that measured use leaves. It is for a job whose tasks would
+// not fit in full even if no other tasks ran.
+func (r *taskRun) fillByUse(w *Work, q *request, key fullKey) {
+	if w.Running+len(w.On) == 0 {
+		q.state = r.state
+		q.process = &api.Process{App: w.App, Service: w.Spec.Name, Kind: api.KindTask, Release: w.Release, Ask: q.ask}
+		r.fill(w, q, key, 1, math.Inf(1))
+	}
+	if w.Running+len(w.On) == 1 && r.state.Overcommits() && r.lacksRoom(key) {
+		w.Wait = api.JobWait{Kind: api.WaitRoom, Text: "the nodes are full, so its tasks run one at a time"}
+	}
+}
+
+// lacksRoom reports whether a node refuses the tasks of a shape because they do not fit in full.
+func (r *taskRun) lacksRoom(key fullKey) bool {
+	return slices.ContainsFunc(r.cluster.inOrder(), key.shape.isShort)
 }
 
 // retry places the tasks that have failed before, as far as other nodes take them. It returns how many that are.

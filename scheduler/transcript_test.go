@@ -22,6 +22,9 @@ import (
 //	want <service> [<release>=<count> …]
 //	ready|exit|stopped|lost <service> <release> <slot>…  what the agents report
 //	oneoff <id> [release= service= mem=]         a pending process
+//	overcommit [grows]                           the rack has the format for it; its pool can grow
+//	measured <service> <MiB> · scale <service> mem=    (spec takes defaults=cpu|memory|both, and minimum= count=)
+//	runs|ends <id>                               what an agent reports of a one-off; that takes kind=, hook, proof
 //	restart <service> · later <duration> · schedule [dry]
 func TestTranscripts(t *testing.T) {
 	paths, err := filepath.Glob("testdata/*.txt")
@@ -66,7 +69,19 @@ func (r *rack) play(t *testing.T, d *datadriven.TestData) string {
 			p.Release, p.Service = api.ReleaseID(opts["release"][0]), api.ServiceName(opts["service"][0])
 		}
 		p.Ask.Memory = bytes(t, opts["mem"])
+		playPurpose(p, opts)
+		p.Created = r.Now
 		r.Processes = append(r.Processes, p)
+	case "overcommit":
+		r.Overcommit, r.Grows = true, slices.Contains(words, "grows")
+	case "measured":
+		r.Services[key(words[0])].Measured.Copy = bytes(t, words[1:])
+	case "scale":
+		r.Services[key(words[0])].Override = &api.ScaleOverride{Memory: bytes(t, opts["mem"])}
+	case "runs":
+		r.Find(api.ProcessID(words[0])).Observed = api.ProcessStatus{State: api.StateRunning, Started: r.Now}
+	case "ends":
+		r.Find(api.ProcessID(words[0])).Observed.State = api.StateExited
 	case "restart":
 		r.Services[key(words[0])].RestartAt = r.Now
 	case "later":
@@ -81,6 +96,18 @@ func (r *rack) play(t *testing.T, d *datadriven.TestData) string {
 		t.Fatalf("%s: unknown command %q", d.Pos, d.Cmd)
 	}
 	return ""
+}
+
+func playPurpose(p *api.Process, opts map[string][]string) {
+	if opts["kind"] != nil {
+		p.Kind, p.Run = api.Kind(opts["kind"][0]), &api.RunSpec{Timer: "sync"}
+	}
+	if _, ok := opts["hook"]; ok {
+		p.Run = &api.RunSpec{Hook: api.HookBefore}
+	}
+	if _, ok := opts["proof"]; ok {
+		p.Run = &api.RunSpec{Backup: "K1"}
+	}
 }
 
 func (r *rack) playNode(t *testing.T, id string, opts map[string][]string) {
@@ -144,6 +171,12 @@ func playSpec(t *testing.T, name string, args []datadriven.CmdArg) *api.ServiceS
 			s.Scale.Ask.Disk = bytes(t, v)
 		case "gpu":
 			s.Devices = append(s.Devices, api.DeviceAsk{Kind: "gpu", Count: number(t, v[0])})
+		case "defaults":
+			s.Scale.Defaults = api.Defaults(v[0])
+		case "minimum":
+			s.Minimum = number(t, v[0])
+		case "count":
+			s.Scale.Count = number(t, v[0])
 		case "agent":
 			s.Agent = true
 		case "singleton":
@@ -221,6 +254,11 @@ func (r *rack) playSchedule(opts map[string][]string) string {
 	for _, k := range r.Keys() {
 		if text := plan.Waiting[k]; text != "" {
 			fmt.Fprintf(&b, "%s: %s\n", k.Service, text)
+		}
+	}
+	for _, p := range r.Pending() {
+		if text := plan.Pending[p.ID]; text != "" && r.Overcommit {
+			fmt.Fprintf(&b, "%s: %s\n", p.ID, text)
 		}
 	}
 	if !wake.IsZero() {

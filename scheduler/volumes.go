@@ -47,6 +47,7 @@ func separate(s State, p *api.Process, q *request) (home api.NodeID) {
 	if p.Run.Restore != "" && p.Ask.Disk < scale.Ask.Disk {
 		there := api.Constraint{Attribute: "node.id", Operator: "=", Value: string(home)}
 		q.spec.Constraints = append(slices.Clip(q.spec.Constraints), there)
+		q.bound = true
 		return home
 	}
 	near := api.Affinity{Attribute: "node.id", Operator: "=", Value: string(home), Weight: 100}

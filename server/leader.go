@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"slipway/server/capacity/autoscale"
+	"slipway/server/capacity/measure"
 	"slipway/server/cloud/aws"
 	"slipway/server/control"
 	"slipway/server/data/helper"
@@ -119,6 +120,7 @@ func (s *Server) loops() []leaderLoop {
 			volumes.Config{Store: store, Agents: agents, Vault: s.vault, Rand: randomSeed, Now: time.Now, Log: log}),
 		with(passwords.Run, passwords.Config{Store: store, Agents: agents, Secrets: secrets, Now: time.Now, Log: log}),
 		with(certificates.RotateTickets, certificates.TicketConfig{Store: store, Secrets: secrets, Now: time.Now, Log: log}),
+		with(measure.Run, measure.Config{Store: store, Loads: s.dispatch.Loads, Now: time.Now}), s.control.MarkDefaults,
 		with(autoscale.Run, autoscale.Config{Store: store, Loads: s.dispatch.Loads, Requests: s.dispatch.Requests,
 			Traffic: s.dispatch.Traffic, Held: s.dispatch.Held(), Value: s.control.MetricValue, Now: time.Now, Log: log,
 			Shed: s.dispatch.Shed, Capped: s.control.NoteCapped}),

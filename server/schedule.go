@@ -37,12 +37,13 @@ type Decider struct {
 	conditions  conditions.Watch
 	unplaced    unplaced.Watch
 	left        []api.ServiceKey
-	livenessDue time.Time // zero for never
-	canaryDue   time.Time // the same for canaries
-	jobsDue     time.Time // and for jobs
-	spreadDue   time.Time // and for the spread of copies
-	spreadFrom  string    // the service at which its next round begins
-	most        int       // copies that a pass places and stops; 0 means moveMax
+	backingOff  []api.ServiceKey // as in api.Plan
+	livenessDue time.Time        // zero for never
+	canaryDue   time.Time        // the same for canaries
+	jobsDue     time.Time        // and for jobs
+	spreadDue   time.Time        // and for the spread of copies
+	spreadFrom  string           // the service at which its next round begins
+	most        int              // copies that a pass places and stops; 0 means moveMax
 }
 
 // schedule is the step that places processes. It asks the scheduler about the services that changed, those that wait
@@ -54,7 +55,7 @@ func (d *Decider) schedule(v *state.View, ch state.Changes, in steps.Input) (cmd
 		return nil, time.Time{}
 	}
 	plan, wake := d.plan(v, keys, pending, in)
-	d.left = plan.Left
+	d.left, d.backingOff = plan.Left, plan.BackingOff
 	waiting := map[api.ServiceKey]string{}
 	for k, sentence := range plan.Waiting {
 		if s, ok := v.Service(k); ok && s.Waiting != sentence {
@@ -78,10 +79,10 @@ func (d *Decider) schedule(v *state.View, ch state.Changes, in steps.Input) (cmd
 	}
 	if len(plan.Stop)+len(plan.Assign)+len(waiting)+len(plan.Pending) > 0 {
 		cmds = append(cmds, state.ApplyPlan{Index: v.Index(), Stop: plan.Stop, Assign: plan.Assign,
-			Waiting: waiting, Reasons: plan.Reasons, Pending: plan.Pending})
+			Waiting: waiting, Reasons: plan.Reasons, Pending: plan.Pending, Overcommit: plan.Overcommits})
 	}
 	for _, part := range portions(plan.Place) {
-		cmds = append(cmds, state.ApplyPlan{Index: v.Index(), Place: part})
+		cmds = append(cmds, state.ApplyPlan{Index: v.Index(), Place: part, Overcommit: plan.Overcommits})
 	}
 	return cmds, wake
 }
@@ -166,6 +167,9 @@ func (d *Decider) affected(v *state.View, ch state.Changes) []api.ServiceKey {
 		for s := range v.WaitingServices() {
 			keys[s.Key] = true
 		}
+	}
+	for _, k := range d.backingOff { // or others would take their room
+		keys[k] = true
 	}
 	if len(ch.Nodes) > 0 {
 		for s := range v.AgentServices() {

@@ -78,8 +78,8 @@ var Mutants = []Mutant{
 		Finder{"./e2e/bubble", "TestWhoWaitsSaysForWhat"}},
 
 	// The state.
-	{"accept a stale plan", "raftstore/state/plan.go", "case !ask.Fits(n.Available().Sub(used.Amount)):",
-		"case ask.CPU < 0:", Finder{"./raftstore/state", "TestReplicasStayEqual"}},
+	{"accept a stale plan", "raftstore/state/plan.go", "case !p.Ask.Fits(n.Available().Sub(used.Amount)) &&",
+		"case p.Ask.CPU < 0 &&", Finder{"./raftstore/state", "TestReplicasStayEqual"}},
 	{"place a slot twice", "raftstore/state/plan.go", "case shared.live.has(cp.Slot):",
 		"case shared.live.has(cp.Slot) && cp.Slot < 0:", Finder{"./raftstore/state", "TestTranscripts"}},
 	{"states go back", "raftstore/state/process.go", "case !p.Observed.State.CanMove(status.State):",
@@ -155,6 +155,14 @@ var Mutants = []Mutant{
 	// The scheduler.
 	{"ignore reserved resources", "scheduler/cluster.go", "classOf(n), n.Available(), statusOf(n)",
 		"classOf(n), n.Capacity, statusOf(n)", Finder{"./scheduler", "TestPlansAreSafe"}},
+	{"a burst is admitted unmeasured", "internal/room/room.go", "case used == 0:", "case used < 0:",
+		Finder{"./scheduler", "TestTranscripts"}},
+	{"a crashed copy loses its room", "scheduler/schedule.go", "r.keepRoomOf(h.last)", "_ = h.last",
+		Finder{"./scheduler", "TestTranscripts"}},
+	{"builds do not take turns", "scheduler/turns.go", "if q.Kind == api.KindBuild || r.keepsTurn(q) {",
+		"if r.keepsTurn(q) {", Finder{"./scheduler", "TestTranscripts"}},
+	{"plan with an outdated measurement", "scheduler/schedule.go", "c.remeasure(s, services)", "c.remeasure(s, nil)",
+		Finder{"./scheduler", "TestOvercommittedRacks"}},
 	{"ignore a constraint", "scheduler/feasible.go", "if value, ok := n.Attribute(con.Attribute); !con.Holds(value, ok) {",
 		"if value, ok := n.Attribute(con.Attribute); ok && con.Operator == \"=\" && !con.Holds(value, ok) {",
 		Finder{"./scheduler", "TestPlansAreSafe"}},

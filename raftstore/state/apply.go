@@ -232,6 +232,10 @@ func (c *change) applyToRack(cmd Command) *api.Error {
 		return c.shutDownNode(cmd)
 	case KeepRelease:
 		return c.keepRelease(cmd)
+	case RecordMemory:
+		return c.recordMemory(cmd)
+	case MarkDefaults:
+		return c.markDefaults(cmd)
 	case SetConditions:
 		return c.setConditions(cmd)
 	case MarkSilent:

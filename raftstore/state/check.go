@@ -153,7 +153,7 @@ func (c *checker) nodes() {
 		if u := c.v.Used(n.ID); !u.Same(c.used[n.ID]) {
 			c.say("node %s: %v reserved, the index has %v", n.ID, c.used[n.ID], u)
 		}
-		if n.Status == api.NodeReady && !c.used[n.ID].Amount.Fits(n.Available()) {
+		if n.Status == api.NodeReady && !c.used[n.ID].Amount.Fits(n.Available()) && !c.v.keepsPromises(n) {
 			c.say("node %s is over capacity: %v of %v", n.ID, c.used[n.ID], n.Available())
 		}
 	}

@@ -38,6 +38,7 @@ var byMachines = []Command{
 	RetryRestore{}, UseRestore{}, // see operation_test.go, and package e2e/bubble
 	PutRehearsal{}, RenewPerson{}, SweepLogins{},
 	MoveFloating{}, NoteRecords{}, ReportEdge{}, // see package server/steps/edge
+	RecordMemory{}, MarkDefaults{},
 	ReportWireGuard{},
 	ReportPaths{}, ShutDownNode{}, SetConditions{}, MarkSilent{}, LoseProcesses{}, DisplaceCopies{}, ReinstateCopies{},
 	BeginAppBackup{}, DropAppBackup{}, BeginAppRestore{}, // see app_backup_test.go

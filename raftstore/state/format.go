@@ -115,7 +115,10 @@ func Later() map[uint32][]Command {
 			NoteSickness{}, SetStrict{}, PutSettings{}, ApplySettings{}, PauseGit{}, ReportPaths{},
 			ShutDownNode{}, KeepRelease{},
 		},
-		FormatV05: {SetConditions{}, MarkSilent{}, LoseProcesses{}, DisplaceCopies{}, ReinstateCopies{}},
+		FormatV05: {
+			SetConditions{}, MarkSilent{}, LoseProcesses{}, DisplaceCopies{}, ReinstateCopies{},
+			RecordMemory{}, MarkDefaults{},
+		},
 	}
 	maps.Copy(later, upcoming())
 	return later

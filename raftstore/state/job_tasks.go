@@ -86,19 +86,22 @@ func (c *change) startTask(j *Job, q *api.Queue, on api.Assign) string {
 	if _, exists := c.Process(on.Process); exists {
 		return "exists already"
 	}
-	n, reason := c.takes(on.Node, api.KindTask, j.Runs.Scale.Ask, on.Grant, false)
+	p := &api.Process{
+		ID: on.Process, App: j.App, Service: j.Runs.Name, Kind: api.KindTask, Ask: j.Runs.Scale.Ask,
+		Grant: on.Grant, Created: c.at, Observed: api.ProcessStatus{State: api.StateAssigned, Health: api.HealthUnknown},
+	}
+	if j.Build == "" {
+		p.Release = j.Release
+	}
+	n, reason := c.takes(on.Node, p, on.Grant, false)
 	if reason != "" {
 		return reason
 	}
 	if q.PerNode > 0 && c.QueuedOn(q.Name, n.ID) >= q.PerNode {
 		return "its queue has enough tasks there"
 	}
-	p := &api.Process{
-		ID: on.Process, App: j.App, Service: j.Runs.Name, Kind: api.KindTask, Node: n.ID, Ask: j.Runs.Scale.Ask,
-		Grant: on.Grant, Created: c.at, Observed: api.ProcessStatus{State: api.StateAssigned, Health: api.HealthUnknown},
-	}
+	p.Node = n.ID
 	if j.Build == "" {
-		p.Release = j.Release
 		if reason := c.placeOnVolumes(p); reason != "" {
 			return reason
 		}

@@ -107,7 +107,8 @@ func (v *View) NoPause(r *api.VolumeRecord) *api.Blocker {
 		return b
 	}
 	ask, _ := v.need(r)
-	if n, ok := v.Node(r.Move.Into.Node); ok && !ask.Fits(v.FreeOn(n)) && v.Refusal(r, n, 0) == "" {
+	if n, ok := v.Node(r.Move.Into.Node); ok && !ask.Fits(v.FreeOn(n)) && ask.Fits(v.RoomOn(n)) &&
+		v.Refusal(r, n, 0) == "" {
 		return &api.Blocker{Text: "tasks give way on node " + n.Name}
 	}
 	return nil

@@ -21,6 +21,8 @@ type ApplyPlan struct {
 	Pending map[api.ProcessID]string  // why they have no node
 	// Reasons has those of the services in Waiting.
 	Reasons map[api.ServiceKey]api.Reason `json:",omitempty" since:"13"`
+	// Overcommit means that the processes need not fit with their full sizes, see mayOvercommit.
+	Overcommit bool `json:",omitzero" since:"14"`
 }
 
 // Type is the name of the command in the log.
@@ -28,7 +30,7 @@ func (ApplyPlan) Type() string { return "apply_plan" }
 
 // applyPlan stores the parts of a plan that are still valid.
 func (c *change) applyPlan(cmd ApplyPlan) *api.Error {
-	c.planned = cmd.Index
+	c.planned, c.overcommit = cmd.Index, cmd.Overcommit
 	for _, s := range cmd.Stop {
 		if p, ok := c.Process(s.Process); ok && p.Live() {
 			c.retire(p, s.Reason)
@@ -134,15 +136,16 @@ func (c *change) placeCopy(g *placing, cp *api.Copy) string {
 		return "exists already"
 	}
 	returns := g.kept && c.Returns(g.home, cp.Node, api.KindService)
-	n, reason := c.takes(cp.Node, api.KindService, g.Ask, cp.Grant, returns)
+	p := &api.Process{
+		ID: cp.ID, App: g.Key.App, Service: g.Key.Service, Kind: api.KindService, Release: g.Release,
+		Slot: cp.Slot, Ask: g.Ask, Grant: cp.Grant, Attempt: cp.Attempt, Cause: cp.Cause, Created: c.at,
+		Observed: api.ProcessStatus{State: api.StateAssigned, Health: api.HealthUnknown},
+	}
+	n, reason := c.takes(cp.Node, p, cp.Grant, returns)
 	if reason != "" {
 		return reason
 	}
-	p := &api.Process{
-		ID: cp.ID, App: g.Key.App, Service: g.Key.Service, Kind: api.KindService, Release: g.Release,
-		Slot: cp.Slot, Node: n.ID, Ask: g.Ask, Grant: cp.Grant, Attempt: cp.Attempt, Cause: cp.Cause, Created: c.at,
-		Observed: api.ProcessStatus{State: api.StateAssigned, Health: api.HealthUnknown},
-	}
+	p.Node = n.ID
 	if g.kept {
 		if reason := c.placeOnVolumes(p); reason != "" {
 			return reason
@@ -176,7 +179,7 @@ func (c *change) assign(a *api.Assign) string {
 func (c *change) placeProcess(p api.Process, node api.NodeID, grant *api.Grant) string {
 	spec, described := c.Spec(p.Release, p.Service)
 	returns := described && keepsVolumes(spec) && c.Returns(spec.HomeIn(p.App), node, p.Kind)
-	n, reason := c.takes(node, p.Kind, p.Ask, grant, returns)
+	n, reason := c.takes(node, &p, grant, returns)
 	if reason != "" {
 		return reason
 	}
@@ -192,9 +195,7 @@ func (c *change) placeProcess(p api.Process, node api.NodeID, grant *api.Grant) 
 
 // takes returns the node if it has room for a process, or else the reason. For one that returns, the node may be
 // cordoned or draining.
-func (c *change) takes(
-	node api.NodeID, kind api.Kind, ask api.Amount, grant *api.Grant, returns bool,
-) (*api.Node, string) {
+func (c *change) takes(node api.NodeID, p *api.Process, grant *api.Grant, returns bool) (*api.Node, string) {
 	n, ok := c.Node(node)
 	if !ok {
 		return nil, fmt.Sprintf("node %q is gone", node)
@@ -205,9 +206,9 @@ func (c *change) takes(
 		return nil, fmt.Sprintf("node %q takes no new processes", node)
 	case c.planned > 0 && n.Changed > c.planned:
 		return nil, fmt.Sprintf("node %q has another pool, labels or attributes since", node)
-	case !ask.Fits(n.Available().Sub(used.Amount)):
+	case !p.Ask.Fits(n.Available().Sub(used.Amount)) && !c.mayOvercommit(n, p):
 		return nil, fmt.Sprintf("node %q has no room any more", node)
-	case c.Format() >= FormatApart && kind.Addresses() > 0 && used.Addresses >= n.Addresses():
+	case c.Format() >= FormatApart && p.Kind.Addresses() > 0 && used.Addresses >= n.Addresses():
 		return nil, fmt.Sprintf("node %q has no free address any more", node)
 	case collision != "":
 		return nil, fmt.Sprintf("%s of node %q is taken", collision, node)

@@ -65,7 +65,8 @@ func (v *View) SameProcesses(a, b api.ReleaseID, service api.ServiceName) bool {
 	}
 	xs, described := x.core(service)
 	ys, described2 := y.core(service)
-	return described && described2 && xs == ys && v.sameImage(&x.Release, &y.Release, service)
+	return described && described2 && xs == ys && v.sameImage(&x.Release, &y.Release, service) &&
+		v.sameDefaults(a, b, service)
 }
 
 // release is a release, with what the first comparison computes from it. Steps of the leader compare the same releases
@@ -119,6 +120,7 @@ func core(s api.ServiceSpec) api.ServiceSpec {
 	s.DependsOn, s.Aliases, s.ProgressDeadline, s.CrashRestartLimit = nil, nil, 0, 0
 	s.Minimum, s.Maximum, s.Scale.Count, s.Scale.Min, s.Scale.Max = 0, 0, 0, 0, 0
 	s.Scale.Targets, s.Copies, s.Strict = nil, 0, false
+	s.Scale.Defaults = api.DefaultsUnknown // compared separately
 	return s
 }
 

@@ -49,6 +49,13 @@ func (v *View) Arrivals() (all []api.Arrival) {
 // need returns what the copies that use a record reserve together, and their services; none if these are not in the
 // manifest any more.
 func (v *View) need(r *api.VolumeRecord) (all api.Amount, specs []*api.ServiceSpec) {
+	return v.needOf(r, func(_ *api.ServiceSpec, ask api.Amount) api.Amount { return ask })
+}
+
+// needOf is need with a function that says what one copy counts for.
+func (v *View) needOf(
+	r *api.VolumeRecord, count func(*api.ServiceSpec, api.Amount) api.Amount,
+) (all api.Amount, specs []*api.ServiceSpec) {
 	specs = v.Sharers(r.Key())
 	for _, spec := range specs {
 		scale := spec.Scale
@@ -58,6 +65,7 @@ func (v *View) need(r *api.VolumeRecord) (all api.Amount, specs []*api.ServiceSp
 		if spec.Stateful() || scale.Count < 1 && len(specs) == 1 {
 			scale.Count = 1
 		}
+		scale.Ask = count(spec, scale.Ask)
 		all = all.Add(scale.Total())
 	}
 	return all, specs
@@ -96,9 +104,9 @@ func (v *View) roomFor(r *api.VolumeRecord, n *api.Node) api.Amount {
 // Refusal returns why a node cannot take the data of a record, which have a size, and then its copies; "" if it can.
 // The text follows the name of the node.
 func (v *View) Refusal(r *api.VolumeRecord, n *api.Node, size api.Bytes) string {
-	ask, specs := v.need(r)
+	specs := v.Sharers(r.Key())
 	unsuited := func(spec *api.ServiceSpec) bool { return !spec.Suits(n) || !n.Runs(spec.Platforms) }
-	switch room := v.roomFor(r, n); {
+	switch ask, room := v.needAndRoom(r, n); {
 	case n.Status != api.NodeReady:
 		return "is " + string(n.Status)
 	case !n.Eligible() && !v.Returns(r.Key(), n.ID, api.KindRun):

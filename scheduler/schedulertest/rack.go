@@ -21,6 +21,8 @@ type Rack struct {
 	Builds    map[api.BuildID]*api.Build
 	Processes []*api.Process
 	Teams     map[api.AppName]*api.Team
+	// Overcommit and Grows are the answers of Overcommits and CanGrow.
+	Overcommit, Grows bool
 }
 
 // New returns a rack without nodes.
@@ -39,6 +41,12 @@ func (r *Rack) TeamOf(app api.AppName) *api.Team { return r.Teams[app] }
 
 // BuildLacks implements scheduler.State.
 func (r *Rack) BuildLacks(*api.Process, int) string { return "" }
+
+// Overcommits implements scheduler.State.
+func (r *Rack) Overcommits() bool { return r.Overcommit }
+
+// CanGrow implements scheduler.State.
+func (r *Rack) CanGrow(api.PoolName) bool { return r.Grows }
 
 // Used implements scheduler.State.
 func (r *Rack) Used(node api.NodeID) (used api.Usage) {

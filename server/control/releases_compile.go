@@ -139,7 +139,7 @@ func (s *Server) compileServices(r release, env map[string]string, out *api.Rele
 	if err != nil {
 		return none, err
 	}
-	out.Services = s.onPlatforms(dropUnbuiltInits(keepPages(m.Specs(), r.built), r.images), r.images)
+	out.Services = s.onPlatforms(dropUnbuiltInits(keepPages(sizedSpecs(v, m), r.built), r.images), r.images)
 	leaveToOthers(v, r.app, out.Services)
 	secrets := m.Secrets(env)
 	if secrets.Mailless, err = mailless(r.manifest, o, secrets); err != nil {

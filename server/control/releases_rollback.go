@@ -91,6 +91,7 @@ func repeated(v *state.View, back api.ProposedChange, r *api.Release) api.Releas
 
 // sameRoom reports whether two services count the same for a quota.
 func sameRoom(a, b api.ServiceSpec) bool {
+	a.Scale.Defaults = b.Scale.Defaults // quotas count default sizes in full
 	return a.Name == b.Name && a.Agent == b.Agent && a.Copies == b.Copies && reflect.DeepEqual(a.Scale, b.Scale) &&
 		reflect.DeepEqual(a.Devices, b.Devices)
 }

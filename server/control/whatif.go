@@ -152,7 +152,7 @@ func (q *Inspector) newServices(app api.AppName, text string) ([]api.ServiceSpec
 	if err != nil {
 		return nil, fmt.Errorf("the manifest cannot be deployed: %w", err)
 	}
-	specs := m.Specs()
+	specs := sizedSpecs(q.View, m)
 	if len(specs) == 0 {
 		return nil, api.Errorf(api.CodeInvalid, "the manifest has no services")
 	}

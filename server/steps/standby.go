@@ -9,7 +9,7 @@ import (
 
 // NoRoom returns why a node cannot start a copy of a database, if it gets back what another one has there; "" if it
 // can.
-func NoRoom(v *state.View, node api.NodeID, spec *api.ServiceSpec, freed api.Amount) string {
+func NoRoom(v *state.View, r *api.VolumeRecord, node api.NodeID, spec *api.ServiceSpec, freed api.Amount) string {
 	n, known := v.Node(node)
 	switch {
 	case !known || !n.Eligible():
@@ -17,7 +17,11 @@ func NoRoom(v *state.View, node api.NodeID, spec *api.ServiceSpec, freed api.Amo
 	case !spec.Suits(n):
 		return "its node does not suit it"
 	}
-	switch ask, room := spec.Scale.Ask, v.RoomOn(n).Add(freed); {
+	ask, room := spec.Scale.Ask, v.RoomOn(n).Add(freed)
+	if !ask.Fits(room) && v.StandbyFitsByUse(r, n, spec) {
+		ask = room
+	}
+	switch {
 	case ask.Memory > room.Memory:
 		return fmt.Sprintf("its node has no %s of memory for it", ask.Memory)
 	case ask.CPU > room.CPU:
@@ -33,7 +37,8 @@ func NoRoom(v *state.View, node api.NodeID, spec *api.ServiceSpec, freed api.Amo
 // AwaitsTasks reports whether the room for a copy of a database is not free yet. The scheduler makes tasks give way.
 func AwaitsTasks(v *state.View, node api.NodeID, spec *api.ServiceSpec) bool {
 	n, known := v.Node(node)
-	return known && (!spec.Scale.Ask.Fits(v.FreeOn(n)) || v.Used(node).Addresses >= n.Addresses())
+	ask := spec.Scale.Ask
+	return known && (!ask.Fits(v.FreeOn(n)) && ask.Fits(v.RoomOn(n)) || v.Used(node).Addresses >= n.Addresses())
 }
 
 // Succeeds reports whether a standby can take the place of the primary with a spec, if need be after a restart.
@@ -42,7 +47,7 @@ func Succeeds(v *state.View, r *api.VolumeRecord, s *api.Standby, spec *api.Serv
 	if p, _ := v.StandbyProcess(s); p != nil && p.Live() {
 		freed = p.Ask
 	}
-	return s.Counts() && NoRoom(v, s.Node, spec, freed) == "" && !LowersLimits(v, r)
+	return s.Counts() && NoRoom(v, r, s.Node, spec, freed) == "" && !LowersLimits(v, r)
 }
 
 // LowersLimits reports whether a standby has shown that the primary must restart first in the present deployment.

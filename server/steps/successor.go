@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"slipway/api"
+	"slipway/internal/room"
 	"slipway/raftstore/state"
 )
 
@@ -40,31 +41,34 @@ func NoSuccessor(v *state.View, svc *api.Service, spec *api.ServiceSpec, release
 func refusal(
 	v *state.View, n *api.Node, old *api.Process, spec *api.ServiceSpec, ask api.Amount, release api.ReleaseID,
 ) string {
+	// The successor inherits the room for its default sizes, so only its written sizes must fit.
+	ask = room.Written(ask, room.DefaultsIn(spec, ask))
 	switch {
 	case (n.Cordoned || n.Draining) && v.Format() < state.FormatOperations:
 		return "takes no new processes; allow them with: slipway nodes uncordon " + n.Name
 	case !spec.Suits(n):
 		return "does not match its pool or constraints; change these"
-	case ask.Fits(old.Ask):
+	case ask.Fits(room.Counted(v, old)):
 		return ""
 	}
-	room := n.Available()
+	free := n.Available()
 	for q := range v.ProcessesOn(n.ID) {
 		if q.Kind != api.KindService || q.Desired != api.DesiredRun || q.Key() == old.Key() ||
 			q.App == old.App && !v.SameProcesses(q.Release, release, q.Service) {
 			continue // it ends by itself, or the release replaces it
 		}
 		if other, ok := v.Spec(q.Release, q.Service); ok && other.Priority > spec.Priority-evictionGap {
-			room = room.Sub(q.Ask)
+			free = free.Sub(room.Counted(v, q))
 		}
 	}
+	free = room.Positive(free)
 	switch {
-	case ask.Memory > room.Memory:
-		return fmt.Sprintf("has %s of memory for it, not %s; ask for less, or make room there", room.Memory, ask.Memory)
-	case ask.CPU > room.CPU:
-		return fmt.Sprintf("has %s for it, not %s; ask for less, or make room there", room.CPU, ask.CPU)
-	case ask.Disk > room.Disk:
-		return fmt.Sprintf("has %s of disk for it, not %s; ask for less, or make room there", room.Disk, ask.Disk)
+	case ask.Memory > free.Memory:
+		return fmt.Sprintf("has %s of memory for it, not %s; ask for less, or make room there", free.Memory, ask.Memory)
+	case ask.CPU > free.CPU:
+		return fmt.Sprintf("has %s for it, not %s; ask for less, or make room there", free.CPU, ask.CPU)
+	case ask.Disk > free.Disk:
+		return fmt.Sprintf("has %s of disk for it, not %s; ask for less, or make room there", free.Disk, ask.Disk)
 	}
 	return ""
 }

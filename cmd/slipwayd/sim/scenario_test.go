@@ -385,7 +385,7 @@ func TestNoRoomIsSaid(t *testing.T) {
 	w.Promote("shop", w.Release("shop", good, big))
 	w.Run(20 * time.Second)
 	s, _ := w.State.View().Service(api.ServiceKey{App: "shop", Service: "web"})
-	if want := "2 waiting: not enough memory on 1 node (needs 5 GiB, largest free 3 GiB)"; s.Waiting != want {
+	if want := "2 waiting: not enough memory on 1 node (needs 5 GiB, largest free 3 GiB); lower scale.memory, stop a service, or add a node"; s.Waiting != want {
 		t.Errorf("waiting %q, want %q", s.Waiting, want)
 	}
 }

@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"fmt"
+	"iter"
 	"math"
 	"slices"
 	"time"
@@ -26,6 +27,11 @@ func (v withoutTasks) Used(node api.NodeID) api.Usage {
 		}
 	}
 	return used
+}
+
+func (v withoutTasks) ProcessesOn(node api.NodeID) iter.Seq[*api.Process] {
+	all := slices.Collect(v.State.ProcessesOn(node))
+	return slices.Values(slices.DeleteFunc(all, func(p *api.Process) bool { return p.Kind == api.KindTask }))
 }
 
 // outlook is a job in an estimate.

@@ -79,6 +79,9 @@ func (l *limits) work(j *state.Job) *scheduler.Work {
 	q := l.queues[j.Spec.Queue]
 	w := &scheduler.Work{Job: j.ID, App: j.App, Spec: &j.Runs, Priority: q.Priority,
 		Limits: []scheduler.Limit{inQueue{q, j}}}
+	if j.Build == "" {
+		w.Release = j.Release
+	}
 	if b, ok := l.v.Build(j.Build); ok {
 		w.Spec = new(j.Runs)
 		w.Spec.Platforms = b.Images[j.Runs.Name].Platforms

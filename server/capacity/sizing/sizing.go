@@ -63,6 +63,9 @@ type trial struct {
 
 var _ scheduler.State = &trial{}
 
+// Overcommits implements scheduler.State. A pool is sized for the full sizes of its processes.
+func (s *trial) Overcommits() bool { return false }
+
 // Nodes implements scheduler.State.
 func (s *trial) Nodes() iter.Seq[*api.Node] {
 	return func(yield func(*api.Node) bool) {

@@ -35,7 +35,7 @@ func (p *pass) start() state.Command {
 			!p.over(q.Created, time.Second<<min(s.Failures, doublingsMax)) {
 			continue
 		}
-		switch why := steps.NoRoom(p.v, s.Node, p.spec, api.Amount{}); {
+		switch why := steps.NoRoom(p.v, p.r, s.Node, p.spec, api.Amount{}); {
 		case why == "" && steps.AwaitsTasks(p.v, s.Node, p.spec):
 		case why == "":
 			return state.StartStandby{Database: p.db, Standby: s.Number, Process: p.in.IDs.Process(), Release: p.releaseFor(s)}
@@ -131,7 +131,7 @@ func (p *pass) unfit(s *api.Standby) string {
 	case n.Status != api.NodeReady && p.over(n.Since, awayMax):
 		return "its node is " + string(n.Status)
 	case n.Status == api.NodeReady && (q == nil || !q.Live()) && p.spec != nil &&
-		steps.NoRoom(p.v, s.Node, p.spec, api.Amount{}) != "" && !p.v.InUse(p.r, s.Generation):
+		steps.NoRoom(p.v, p.r, s.Node, p.spec, api.Amount{}) != "" && !p.v.InUse(p.r, s.Generation):
 		return "its node cannot run it"
 	}
 	return ""
@@ -221,14 +221,21 @@ func (p *pass) add() state.Command {
 // is nil if no node has room. A sick node is the last choice.
 func (p *pass) home() (best *api.Node) {
 	free := func(n *api.Node) api.Bytes { return p.v.RoomOn(n).Memory }
+	fitsInFull := func(n *api.Node) bool { return p.spec.Scale.Ask.Fits(p.v.RoomOn(n)) }
 	healthy := func(n *api.Node) bool { return n.Conditions.With(api.NodeEffectAvoid) == nil }
 	for n := range p.v.Nodes() {
 		if state.HasCopyOn(p.r, n.ID) || n.DiskAtLeast(api.DiskNearlyFull) ||
-			steps.NoRoom(p.v, n.ID, p.spec, api.Amount{}) != "" {
+			steps.NoRoom(p.v, p.r, n.ID, p.spec, api.Amount{}) != "" {
 			continue
 		}
 		if best != nil && healthy(n) != healthy(best) {
 			if healthy(n) {
+				best = n
+			}
+			continue
+		}
+		if best != nil && fitsInFull(n) != fitsInFull(best) {
+			if fitsInFull(n) {
 				best = n
 			}
 			continue
@@ -268,7 +275,7 @@ func (p *pass) renew() state.Command {
 		case s.Counts() && (!p.inStep(s) || !p.sends(s.Number)):
 			return nil
 		case next != nil || q == nil || !q.Live() || q.Desired != api.DesiredRun || p.outdated(q) == "":
-		case up && steps.NoRoom(p.v, s.Node, p.spec, q.Ask) == "" && !p.failing():
+		case up && steps.NoRoom(p.v, p.r, s.Node, p.spec, q.Ask) == "" && !p.failing():
 			next = state.StopProcess{Process: q.ID, Reason: p.outdated(q)}
 		}
 	}
