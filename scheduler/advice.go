@@ -10,7 +10,7 @@ func (s *search) advice(r *reasons) string {
 		memory, cpu, disk = "options.mem", "options.cpu", "options.storage"
 	}
 	if s.q.enlarged {
-		memory, cpu = "--memory", "--cpu"
+		memory, cpu = "the one-off's memory", "the one-off's CPU"
 	}
 	unwritten := s.countsByUse() && s.use.need.Memory != s.q.ask.Memory
 	switch {

@@ -109,7 +109,7 @@ type run struct {
 	hasTasks map[int32]bool                // see runsTasks
 	// settled has the nodes where this plan places processes with volumes, by their home.
 	settled map[api.ServiceKey]api.NodeID
-	crashed []placement // see keepRoomOf
+	vacant  []placement // see keepRoomOf
 	draft
 }
 
@@ -167,6 +167,7 @@ func (r *run) service(svc *api.Service) {
 			r.counted(d, spec, w, waiting)
 		}
 	}
+	r.keepGap(d, waiting)
 	r.reserveKept(svc.Key)
 	r.plan.Waiting[svc.Key] = waiting.sentence()
 	if waiting.reason != "" {

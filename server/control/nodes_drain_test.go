@@ -111,7 +111,7 @@ func TestPlanDrain(t *testing.T) {
 		got = append(got, fmt.Sprintf("%s %s, downtime %v %s: %s; %s", m.Process, to, m.Downtime, m.Expected, m.Reason, m.Wait))
 	}
 	want := []string{
-		"big1 nowhere, downtime false 0s: it keeps running here until another node has room; 1 waiting: not enough memory on 2 nodes (needs 2 GiB, largest free 1.7 GiB); 1 node is draining",
+		"big1 nowhere, downtime false 0s: it keeps running here until another node has room; 1 waiting: not enough memory on 2 nodes (needs 2 GiB, largest free 1.7 GiB); 1 node is draining; lower scale.memory, stop a service, or add a node",
 		"data1 nowhere, downtime false 0s: its volume is on this node, so it keeps running here; volumes move when the upgrade of the rack is finished: slipway rack upgrade --finish; ",
 		"db1 nowhere, downtime false 0s: its volume is on this node, so it keeps running here; volumes move when the upgrade of the rack is finished: slipway rack upgrade --finish; ",
 		"first1 elsewhere, downtime false 0s: ; ",
@@ -121,7 +121,7 @@ func TestPlanDrain(t *testing.T) {
 		"one1 elsewhere, downtime true 34s: it is a singleton: it stops before its replacement starts; ",
 		"run1 nowhere, downtime false 0s: the drain waits until it ends by itself; ",
 		"web1 elsewhere, downtime false 0s: ; ",
-		"wide1 nowhere, downtime false 0s: it may stop before another node has room, if deployment.minimum allows it; 1 waiting: not enough cpu on 2 nodes (needs 5 cpu, largest free 2.7 cpu); 1 node is draining",
+		"wide1 nowhere, downtime false 0s: it may stop before another node has room, if deployment.minimum allows it; 1 waiting: not enough cpu on 2 nodes (needs 5 cpu, largest free 2.7 cpu); 1 node is draining; lower scale.cpu, stop a service, or add a node",
 	}
 	slices.Sort(got)
 	if !slices.Equal(got, want) {
