@@ -79,7 +79,7 @@ var Mutants = []Mutant{
 
 	// The state.
 	{"accept a stale plan", "raftstore/state/plan.go", "case !p.Ask.Fits(n.Available().Sub(used.Amount)) &&",
-		"case p.Ask.CPU < 0 &&", Finder{"./raftstore/state", "TestReplicasStayEqual"}},
+		"case p.Ask.CPU < 0 &&", Finder{"./raftstore/state", "TestOvercommittingPlans"}},
 	{"place a slot twice", "raftstore/state/plan.go", "case shared.live.has(cp.Slot):",
 		"case shared.live.has(cp.Slot) && cp.Slot < 0:", Finder{"./raftstore/state", "TestTranscripts"}},
 	{"states go back", "raftstore/state/process.go", "case !p.Observed.State.CanMove(status.State):",
