@@ -68,7 +68,12 @@ type Backup struct {
 	Point *Point `json:"point,omitempty" since:"13"`
 	// Misdated means that a later backup has an earlier date, because a clock was wrong. It then counts as the oldest.
 	Misdated bool `json:"misdated,omitzero" since:"14"`
+	// Offloaded means that the servers have deleted their copies to free disk space, because the bucket had one.
+	Offloaded bool `json:"offloaded,omitzero" since:"14"`
 }
+
+// OnlyInBucket reports whether the servers keep no copy of the backup.
+func (b *Backup) OnlyInBucket() bool { return b.Offloaded && b.Elsewhere != "" }
 
 // Service returns the key of the service that the rack runs for the resource.
 func (b *Backup) Service() ServiceKey { return ServiceKey{b.App, b.Resource.Service()} }
