@@ -29,6 +29,8 @@ const (
 	Control_GetRack_FullMethodName                    = "/slipway.v1.Control/GetRack"
 	Control_ListTroubles_FullMethodName               = "/slipway.v1.Control/ListTroubles"
 	Control_Events_FullMethodName                     = "/slipway.v1.Control/Events"
+	Control_GetDisks_FullMethodName                   = "/slipway.v1.Control/GetDisks"
+	Control_FreeDisks_FullMethodName                  = "/slipway.v1.Control/FreeDisks"
 	Control_ExportRack_FullMethodName                 = "/slipway.v1.Control/ExportRack"
 	Control_ApplyRack_FullMethodName                  = "/slipway.v1.Control/ApplyRack"
 	Control_ListApps_FullMethodName                   = "/slipway.v1.Control/ListApps"
@@ -263,6 +265,8 @@ type ControlClient interface {
 	ListTroubles(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
 	Events(ctx context.Context, in *EventsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[Document], error)
 	// ExportRack returns the settings of the rack, with references in the place of secrets.
+	GetDisks(ctx context.Context, in *DisksRequest, opts ...grpc.CallOption) (*Document, error)
+	FreeDisks(ctx context.Context, in *FreeDisksRequest, opts ...grpc.CallOption) (*Document, error)
 	ExportRack(ctx context.Context, in *GetRackRequest, opts ...grpc.CallOption) (*Document, error)
 	// ApplyRack makes the settings of a file true: all of them, or none.
 	ApplyRack(ctx context.Context, in *ApplyRackRequest, opts ...grpc.CallOption) (*Document, error)
@@ -602,6 +606,26 @@ func (c *controlClient) Events(ctx context.Context, in *EventsRequest, opts ...g
 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Control_EventsClient = grpc.ServerStreamingClient[Document]
+
+func (c *controlClient) GetDisks(ctx context.Context, in *DisksRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_GetDisks_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) FreeDisks(ctx context.Context, in *FreeDisksRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_FreeDisks_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
 
 func (c *controlClient) ExportRack(ctx context.Context, in *GetRackRequest, opts ...grpc.CallOption) (*Document, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
@@ -2911,6 +2935,8 @@ type ControlServer interface {
 	ListTroubles(context.Context, *AppRequest) (*Documents, error)
 	Events(*EventsRequest, grpc.ServerStreamingServer[Document]) error
 	// ExportRack returns the settings of the rack, with references in the place of secrets.
+	GetDisks(context.Context, *DisksRequest) (*Document, error)
+	FreeDisks(context.Context, *FreeDisksRequest) (*Document, error)
 	ExportRack(context.Context, *GetRackRequest) (*Document, error)
 	// ApplyRack makes the settings of a file true: all of them, or none.
 	ApplyRack(context.Context, *ApplyRackRequest) (*Document, error)
@@ -3220,6 +3246,12 @@ func (UnimplementedControlServer) ListTroubles(context.Context, *AppRequest) (*D
 }
 func (UnimplementedControlServer) Events(*EventsRequest, grpc.ServerStreamingServer[Document]) error {
 	return status.Error(codes.Unimplemented, "method Events not implemented")
+}
+func (UnimplementedControlServer) GetDisks(context.Context, *DisksRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetDisks not implemented")
+}
+func (UnimplementedControlServer) FreeDisks(context.Context, *FreeDisksRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method FreeDisks not implemented")
 }
 func (UnimplementedControlServer) ExportRack(context.Context, *GetRackRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method ExportRack not implemented")
@@ -3957,6 +3989,42 @@ func _Control_Events_Handler(srv interface{}, stream grpc.ServerStream) error {
 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Control_EventsServer = grpc.ServerStreamingServer[Document]
+
+func _Control_GetDisks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DisksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).GetDisks(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_GetDisks_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).GetDisks(ctx, req.(*DisksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_FreeDisks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FreeDisksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).FreeDisks(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_FreeDisks_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).FreeDisks(ctx, req.(*FreeDisksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
 
 func _Control_ExportRack_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(GetRackRequest)
@@ -7889,6 +7957,14 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListTroubles",
 			Handler:    _Control_ListTroubles_Handler,
+		},
+		{
+			MethodName: "GetDisks",
+			Handler:    _Control_GetDisks_Handler,
+		},
+		{
+			MethodName: "FreeDisks",
+			Handler:    _Control_FreeDisks_Handler,
 		},
 		{
 			MethodName: "ExportRack",
