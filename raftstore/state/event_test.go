@@ -21,6 +21,7 @@ import (
 // transcript of its own.
 var byMachines = []Command{
 	NoteJobs{}, DropJobs{}, StartTasks{},
+	Reclaim{}, // see package server/steps/reclaim
 	HoldBuild{}, MoveTrial{}, BeginGateTest{}, EndGateTest{}, BackUpForProposal{}, CarryOut{},
 	ForgetGit{}, NoteGit{}, MoveGitRun{}, TellGitRun{}, PutPull{}, ForgetPull{}, TellPull{}, FillPreview{}, ReadyPreview{},
 	ApprovePull{}, // also of users; its event names who has approved

@@ -117,7 +117,7 @@ func Later() map[uint32][]Command {
 		},
 		FormatV05: {
 			SetConditions{}, MarkSilent{}, LoseProcesses{}, DisplaceCopies{}, ReinstateCopies{},
-			RecordMemory{}, MarkDefaults{},
+			RecordMemory{}, MarkDefaults{}, Reclaim{},
 		},
 	}
 	maps.Copy(later, upcoming())
