@@ -37,7 +37,7 @@ func failure(ctx context.Context, what string, err error, p *progress) error {
 		return api.Errorf(api.CodeExhausted, "%s: %s%s: %w", what, location(err), diskFull, err)
 	case strings.Contains(text, "disk of the rack's registry"):
 		return api.Errorf(api.CodeExhausted,
-			"%s: the disk of the rack's registry is full; remove old releases or add a disk: %w", what, err)
+			"%s: the disk of the rack's registry is full; an admin can free space with slipway rack disk --free: %w", what, err)
 	case strings.Contains(text, "source denied by policy"):
 		return api.Errorf(api.CodeDenied,
 			"%s: %sthe image belongs to another app of the rack; build on an image of library/ or of a registry: %w",

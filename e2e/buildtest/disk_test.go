@@ -15,6 +15,7 @@ import (
 	"slipway/agent/build"
 	"slipway/api"
 	"slipway/e2e/need"
+	"slipway/internal/space"
 	"slipway/server/blobs/registry"
 )
 
@@ -82,7 +83,8 @@ func TestFullRegistry(t *testing.T) {
 	need.Rack(t)
 	t.Parallel()
 	r := newRack(t)
-	full, err := registry.New(registry.Config{Root: r.root, HTTPSecret: "s", FreeMin: 1 << 60, Authorize: func(_, _, _, _ string) error { return nil }})
+	noRoom := func(string) (space.Disk, error) { return space.Disk{Size: 1 << 30}, nil }
+	full, err := registry.New(registry.Config{Root: r.root, HTTPSecret: "s", Measure: noRoom, Authorize: func(_, _, _, _ string) error { return nil }})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -70,7 +70,7 @@ func (r *rack) switchTo(other http.Handler) { r.serves.Store(&other) }
 func newRegistry(t *testing.T, root string) *registry.Registry {
 	t.Helper()
 	reg, err := registry.New(registry.Config{
-		Root: root, HTTPSecret: "s", Grace: -1, FreeMin: 1, Logger: slog.New(slog.DiscardHandler),
+		Root: root, HTTPSecret: "s", Grace: -1, Logger: slog.New(slog.DiscardHandler),
 		Authorize: func(u, p, _, _ string) error {
 			if u != user || p != password {
 				return errors.New("wrong name or password")

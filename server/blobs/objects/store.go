@@ -17,6 +17,8 @@ import (
 
 	"slipway/api"
 	"slipway/internal/durable"
+	"slipway/internal/space"
+	"slipway/internal/space/statfs"
 )
 
 const (
@@ -27,6 +29,9 @@ const (
 
 // Store is a directory of content-addressed objects.
 type Store struct {
+	// Measure measures the disk. Open sets it to statfs.Measure.
+	Measure func(dir string) (space.Disk, error)
+
 	blobs string
 	tmp   string
 	peers Peers // nil if there are none
@@ -52,7 +57,7 @@ type Object struct {
 // a directory.
 func Open(dir string) (*Store, error) {
 	s := &Store{blobs: filepath.Join(dir, "blobs", "sha256"), tmp: filepath.Join(dir, "tmp"),
-		fetching: map[string]chan struct{}{}}
+		fetching: map[string]chan struct{}{}, Measure: statfs.Measure}
 	if err := os.MkdirAll(s.blobs, 0o700); err != nil {
 		return nil, fmt.Errorf("object store %q: %w", dir, err)
 	}
@@ -182,13 +187,24 @@ func (s *Store) Delete(digest string) error {
 	return nil
 }
 
-// Free returns the free space on the disk of the store.
-func (s *Store) Free() (api.Bytes, error) {
-	var fs syscall.Statfs_t
-	if err := syscall.Statfs(s.blobs, &fs); err != nil {
-		return 0, fmt.Errorf("ask %s for free space: %w", s.blobs, err)
+// DeleteUntouched deletes an object from List, unless a client has stored it again or asked for it since.
+func (s *Store) DeleteUntouched(o Object) error {
+	path, err := s.path(o.Digest)
+	if err != nil {
+		return err
 	}
-	return api.Bytes(fs.Bavail) * api.Bytes(fs.Bsize), nil
+	s.ages.Lock()
+	defer s.ages.Unlock()
+	if info, err := os.Stat(path); err == nil && !info.ModTime().Equal(o.Stored) {
+		return nil
+	}
+	return s.Delete(o.Digest)
+}
+
+// Free returns how much may still be stored before the disk reaches its reserve.
+func (s *Store) Free() (api.Bytes, error) {
+	disk, err := s.Measure(s.blobs)
+	return disk.Room(), err
 }
 
 // List returns every object, ordered by digest.

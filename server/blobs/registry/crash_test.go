@@ -265,7 +265,7 @@ func TestGCRemovesWhatLostItsContent(t *testing.T) {
 func victim(root string) error {
 	var mu sync.Mutex
 	keep := map[string]bool{}
-	reg, err := New(Config{Root: root, HTTPSecret: "s", Grace: time.Minute, FreeMin: 1, Logger: slog.New(slog.DiscardHandler),
+	reg, err := New(Config{Root: root, HTTPSecret: "s", Grace: time.Minute, Logger: slog.New(slog.DiscardHandler),
 		Authorize: func(_, _, _, _ string) error { return nil }})
 	if err != nil {
 		return err

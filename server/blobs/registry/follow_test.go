@@ -354,7 +354,7 @@ func TestReplicationToAFullDisk(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, func(config *Config) {
 		if config.ID == "s1" {
-			config.FreeMin = 1 << 60
+			config.Measure = fullDisk
 		}
 	})
 	img := randomImage(t, 1)

@@ -3,6 +3,7 @@ package registry
 import (
 	"context"
 	"sync"
+	"time"
 )
 
 // gate admits either many writers or one sweep. Unlike with a sync.RWMutex, a waiting sweep does not block new
@@ -17,6 +18,25 @@ type gate struct {
 	idle chan struct{}
 	// open is closed when the sweep ends; nil if there is none.
 	open chan struct{}
+	// began and ended are when the first write of the last series began, and when its last write ended.
+	began, ended time.Time
+}
+
+// pushPause is the longest pause between two requests of one push. A series of writes ends with a longer one.
+const pushPause = time.Minute
+
+// writingSince returns when the present series of writes began; now if there is none.
+func (g *gate) writingSince() time.Time {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.writingSinceLocked()
+}
+
+func (g *gate) writingSinceLocked() time.Time {
+	if g.writers == 0 && time.Since(g.ended) > pushPause {
+		return time.Now()
+	}
+	return g.began
 }
 
 // Enter waits until no sweep is running, and then counts the caller as a writer until Leave.
@@ -38,6 +58,7 @@ func (g *gate) Enter(ctx context.Context) error {
 			return err
 		}
 	}
+	g.began = g.writingSinceLocked()
 	g.writers++
 	return nil
 }
@@ -47,6 +68,7 @@ func (g *gate) Leave() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.writers--
+	g.ended = time.Now()
 	g.wakeSweepLocked()
 }
 

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/distribution/distribution/v3"
@@ -19,12 +21,34 @@ import (
 //
 // keep returns the digests ("sha256:…") to keep in a repository. Their platforms and blobs are kept too. A nil map
 // keeps the whole repository, an empty one nothing. Content that was touched within Config.Grace, or is being
-// replicated, is always kept.
+// replicated, is always kept. A shared repository loses only images whose tags were overwritten.
 //
 // GC waits until there are no uploads, and blocks new ones until it is done. Pulls continue. If ctx ends or the
 // process dies, the next GC finishes the work. A manifest whose content is lost, for example after a crash of the
 // machine, is deleted.
 func (r *Registry) GC(ctx context.Context, keep func(repo string) map[string]bool) (api.Bytes, error) {
+	return r.collect(ctx, keep, func() (grace, uploadAge time.Duration) { return r.config.Grace, uploadAgeMax })
+}
+
+// GCNow is GC for a disk that is low on space. Instead of all recent content, it keeps only what may belong to a push
+// in progress, or to the builds that have been running since busySince.
+func (r *Registry) GCNow(
+	ctx context.Context, keep func(repo string) map[string]bool, busySince time.Time,
+) (api.Bytes, error) {
+	return r.collect(ctx, keep, func() (grace, uploadAge time.Duration) {
+		return r.shortGrace(busySince), time.Since(r.gate.writingSince()) + pushPause
+	})
+}
+
+// shortGrace returns the grace period of GCNow.
+func (r *Registry) shortGrace(busySince time.Time) time.Duration {
+	return min(r.config.Grace, max(time.Since(busySince), time.Since(r.gate.writingSince()))+pushPause)
+}
+
+// collect calls ages when the uploads have ended.
+func (r *Registry) collect(
+	ctx context.Context, keep func(string) map[string]bool, ages func() (grace, uploadAge time.Duration),
+) (api.Bytes, error) {
 	reopen, err := r.gate.CloseAll(ctx)
 	if err != nil {
 		return 0, api.Errorf(api.CodeUnavailable, "collect images: uploads are in progress: %w", err)
@@ -32,14 +56,15 @@ func (r *Registry) GC(ctx context.Context, keep func(repo string) map[string]boo
 	defer reopen()
 	defer r.removals.Add(1)
 
-	g := &gcRun{Registry: r, now: time.Now()}
+	grace, uploadAge := ages()
+	g := &gcRun{Registry: r, now: time.Now(), grace: grace}
 	if err := g.sweepManifests(ctx, keep); err != nil {
 		return 0, fmt.Errorf("collect images: %w", err)
 	}
 	if err := g.sweepContent(ctx); err != nil {
 		return g.freed, fmt.Errorf("collect images: %w", err)
 	}
-	_, errs := storage.PurgeUploads(ctx, r.driver, g.now.Add(-uploadAgeMax), true)
+	_, errs := storage.PurgeUploads(ctx, r.driver, g.now.Add(-uploadAge), true)
 	for i, err := range errs {
 		if isNotFound(err) {
 			errs[i] = nil
@@ -57,6 +82,7 @@ func (r *Registry) GC(ctx context.Context, keep func(repo string) map[string]boo
 type gcRun struct {
 	*Registry
 	now     time.Time
+	grace   time.Duration
 	marked  map[digest.Digest]bool // in all repositories
 	repos   []repoSweep
 	dropped int
@@ -70,6 +96,8 @@ type repoSweep struct {
 	untag     []string // those of deleted manifests
 	manifests []digest.Digest
 	layers    []digest.Digest
+	// kept has the parts of the images that stay, apart from those that are only too recent to delete.
+	kept map[digest.Digest]map[digest.Digest]bool
 }
 
 // markTries limits how often the mark phase is repeated.
@@ -136,36 +164,14 @@ func (g *gcRun) markAll(ctx context.Context, keep func(string) map[string]bool) 
 }
 
 func (g *gcRun) markRepo(ctx context.Context, name string, keep map[string]bool) (repoSweep, error) {
-	sweep := repoSweep{name: name}
+	sweep := repoSweep{name: name, kept: map[digest.Digest]map[digest.Digest]bool{}}
 	repository, err := g.repository(ctx, name)
 	if err != nil {
 		return sweep, err
 	}
-	manifests, err := repository.Manifests(ctx)
+	here, err := g.markManifests(ctx, repository, keep, &sweep)
 	if err != nil {
 		return sweep, err
-	}
-	all, err := g.digests(ctx, repoPath(name)+"/_manifests/revisions")
-	if err != nil {
-		return sweep, fmt.Errorf("list manifests: %w", err)
-	}
-
-	here := map[digest.Digest]bool{}
-	for _, d := range all {
-		if keep == nil || keep[d.String()] || g.pinned(d) || g.inGrace(ctx, manifestLink(name, d.Encoded())) {
-			err := mark(ctx, manifests, d, here)
-			if isNotFound(err) {
-				g.config.Logger.Error("image lost its content", "repository", name, "digest", d.String())
-				delete(here, d)
-			} else if err != nil {
-				return sweep, err
-			}
-		}
-	}
-	for _, d := range all {
-		if !here[d] {
-			sweep.manifests = append(sweep.manifests, d)
-		}
 	}
 	layers, err := g.digests(ctx, repoPath(name)+"/_layers")
 	if err != nil {
@@ -184,6 +190,47 @@ func (g *gcRun) markRepo(ctx context.Context, name string, keep map[string]bool)
 		g.marked[d] = true
 	}
 	return sweep, g.findTags(ctx, repository, here, &sweep)
+}
+
+// markManifests returns the parts of the images that stay in a repository, and sets the other manifests in sweep.
+func (g *gcRun) markManifests(
+	ctx context.Context, repository distribution.Repository, keep map[string]bool, sweep *repoSweep,
+) (map[digest.Digest]bool, error) {
+	manifests, err := repository.Manifests(ctx)
+	if err != nil {
+		return nil, err
+	}
+	all, err := g.digests(ctx, repoPath(sweep.name)+"/_manifests/revisions")
+	if err != nil {
+		return nil, fmt.Errorf("list manifests: %w", err)
+	}
+	shared := g.config.Shared(sweep.name)
+	var overwritten map[digest.Digest]bool
+	if shared {
+		if overwritten, err = g.overwritten(ctx, repository, manifests); err != nil {
+			return nil, fmt.Errorf("find overwritten tags: %w", err)
+		}
+	}
+	here := map[digest.Digest]bool{}
+	for _, d := range all {
+		wanted := keep == nil || keep[d.String()] || shared && !overwritten[d]
+		if !wanted && !g.pinned(d) && !g.inGrace(ctx, manifestLink(sweep.name, d.Encoded())) {
+			continue
+		}
+		parts := map[digest.Digest]bool{}
+		if err := mark(ctx, manifests, d, parts); isNotFound(err) {
+			g.config.Logger.Error("image lost its content", "repository", sweep.name, "digest", d.String())
+			delete(parts, d)
+		} else if err != nil {
+			return nil, err
+		}
+		maps.Copy(here, parts)
+		if wanted {
+			sweep.kept[d] = parts
+		}
+	}
+	sweep.manifests = slices.DeleteFunc(all, func(d digest.Digest) bool { return here[d] })
+	return here, nil
 }
 
 // findTags sets the tags in sweep. A tag that is half written or half deleted after a crash points to nothing, and is
@@ -291,11 +338,11 @@ func (g *gcRun) removeNames(ctx context.Context, vacuum storage.Vacuum, sweep re
 
 // inGrace reports whether a file of the store was touched within the grace period.
 func (g *gcRun) inGrace(ctx context.Context, path string) bool {
-	if g.config.Grace <= 0 {
+	if g.grace <= 0 {
 		return false
 	}
 	info, err := g.driver.Stat(ctx, path)
-	return err == nil && info.ModTime().After(g.now.Add(-g.config.Grace))
+	return err == nil && info.ModTime().After(g.now.Add(-g.grace))
 }
 
 // digests lists the digests in a directory of links, whether their content exists or not.

@@ -21,7 +21,6 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
-	"slipway/api"
 	"slipway/e2e/need"
 )
 
@@ -223,8 +222,7 @@ func TestUploadThatFillsTheDisk(t *testing.T) {
 			t.Errorf("unmount: %v", err)
 		}
 	})
-	const free = 40 * api.MiB
-	r := newTestRegistry(t, func(c *Config) { c.Root = dir; c.FreeMin = free })
+	r := newTestRegistry(t, func(c *Config) { c.Root = dir })
 	r.push(t, "hello:v1", randomImage(t, 1))
 	for _, size := range []int64{-1, 400 << 20} { // without a length, and with one
 		req, err := http.NewRequestWithContext(t.Context(), "PUT", r.begin(t, "hello")+"&digest=sha256:"+strings.Repeat("a", 64), io.LimitReader(zeros{}, 400<<20))

@@ -23,6 +23,8 @@ import (
 
 	"slipway/api"
 	"slipway/internal/durable"
+	"slipway/internal/space"
+	"slipway/internal/space/statfs"
 	"slipway/server/blobs/registry/peers"
 )
 
@@ -30,8 +32,6 @@ import (
 const (
 	// GraceDefault is longer than a build may take, because its images are in the state only when it ends.
 	GraceDefault = 2 * time.Hour
-	// FreeMinDefault leaves space for the Raft log, which is on the same disk.
-	FreeMinDefault = 256 * api.MiB
 	// UploadIdleDefault is longer than any working network takes to deliver the next bytes.
 	UploadIdleDefault = time.Minute
 )
@@ -61,8 +61,8 @@ type Config struct {
 	Logger    *slog.Logger
 	// Grace is how long GC keeps content after it was last touched. Zero means GraceDefault, a negative value no time.
 	Grace time.Duration
-	// FreeMin is the free disk space below which writes are refused. Zero means FreeMinDefault.
-	FreeMin api.Bytes
+	// Measure measures the disk; nil means statfs.Measure. Writes are refused when it has no room.
+	Measure func(dir string) (space.Disk, error)
 	// UploadIdle is how long an upload may send nothing before it is aborted, because GC waits for uploads. Zero means
 	// UploadIdleDefault.
 	UploadIdle time.Duration
@@ -105,8 +105,8 @@ func (c *Config) setDefaults() error {
 	if c.Grace == 0 {
 		c.Grace = GraceDefault
 	}
-	if c.FreeMin == 0 {
-		c.FreeMin = FreeMinDefault
+	if c.Measure == nil {
+		c.Measure = statfs.Measure
 	}
 	if c.UploadIdle == 0 {
 		c.UploadIdle = UploadIdleDefault

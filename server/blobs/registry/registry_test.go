@@ -42,7 +42,7 @@ var client = &http.Client{Transport: &http.Transport{}}
 func newTestRegistry(t testing.TB, change func(*Config)) *testRegistry {
 	t.Helper()
 	config := Config{
-		Root: t.TempDir(), HTTPSecret: "s", Grace: -1, FreeMin: 1,
+		Root: t.TempDir(), HTTPSecret: "s", Grace: -1,
 		Authorize: func(user, password, repo, action string) error {
 			if password == "p" && (user == "admin" || action == ActionLogin || user == action+"@"+repo) {
 				return nil
@@ -408,7 +408,7 @@ func TestStalledUploadDelaysOnlyGC(t *testing.T) {
 
 func TestFullDiskIsSaid(t *testing.T) {
 	t.Parallel()
-	r := newTestRegistry(t, func(c *Config) { c.FreeMin = 1 << 60 })
+	r := newTestRegistry(t, func(c *Config) { c.Measure = fullDisk })
 	err := remote.Write(r.ref(t, "hello:v1"), randomImage(t, 1), as("admin"), remote.WithRetryStatusCodes(), remote.WithRetryBackoff(remote.Backoff{Steps: 1}))
 	e, ok := errors.AsType[*transport.Error](err)
 	if !ok || e.StatusCode != http.StatusInsufficientStorage || !strings.Contains(err.Error(), "the disk of the rack's registry") {

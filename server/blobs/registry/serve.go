@@ -3,7 +3,6 @@ package registry
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -100,7 +99,7 @@ type upload struct {
 }
 
 // checkEvery is how much an upload may write between two checks of the disk.
-const checkEvery = 32 * api.MiB
+const checkEvery = 4 * api.MiB
 
 // Read implements io.Reader.
 func (u *upload) Read(p []byte) (int, error) {
@@ -137,22 +136,16 @@ func (r *Registry) dropUpload(ctx context.Context, path string) {
 	}
 }
 
-// full reports whether the disk has less free space than FreeMin.
+// full reports whether the disk has reached its reserve.
 func (r *Registry) full() bool {
-	var fs syscall.Statfs_t
-	if err := syscall.Statfs(r.config.Root, &fs); err != nil {
-		return false // the write itself will fail
-	}
-	return api.Bytes(fs.Bavail)*api.Bytes(fs.Bsize) < r.config.FreeMin
+	disk, err := r.config.Measure(r.config.Root)
+	return err == nil && disk.Room() == 0 // after an error, the write itself will fail
 }
 
-func (r *Registry) fullText() string {
-	return fmt.Sprintf("the disk of the rack's registry has less than %s free; remove old releases or add a disk",
-		r.config.FreeMin)
-}
+const fullText = "the disk of the rack's registry is nearly full; enlarge it, or run: slipway rack disk --free"
 
 func (r *Registry) fullError() error {
-	return &api.Error{Code: api.CodeExhausted, Message: r.fullText(), Err: syscall.ENOSPC}
+	return &api.Error{Code: api.CodeExhausted, Message: fullText, Err: syscall.ENOSPC}
 }
 
 // fullWriter replaces the response to a write by 507 with an explanation if the disk is full: when an upload starts,
@@ -187,7 +180,7 @@ func (w *fullWriter) WriteHeader(status int) {
 	for _, name := range []string{"Location", "Docker-Upload-Uuid", "Docker-Content-Digest", "Range", "Content-Length"} {
 		h.Del(name)
 	}
-	writeError(w.ResponseWriter, http.StatusInsufficientStorage, w.registry.fullText())
+	writeError(w.ResponseWriter, http.StatusInsufficientStorage, fullText)
 }
 
 // Write implements http.ResponseWriter.

@@ -6,18 +6,13 @@ import (
 	"os"
 	"path/filepath"
 
-	"golang.org/x/sys/unix"
-
 	"slipway/api"
+	"slipway/internal/space"
 )
 
 const (
 	// tmpDir has the files that are being written. No name of a file begins with a dot.
 	tmpDir = ".tmp"
-	// The vault leaves a twentieth of its disk free, within these limits, because the Raft log is on the same disk.
-	reserveMin, reserveMax = 512 * api.MiB, 4 * api.GiB
-	// A large file leaves largeMargin more, so that a base backup does not take the last room from the WAL.
-	largeMargin = 256 * api.MiB
 	// A file is small up to smallMax, and large above mediumMax.
 	smallMax, mediumMax = 1 << 20, 64 << 20
 	// lookEvery is after how many bytes a writer looks at the free space again. syncEvery is how many it leaves to the
@@ -27,27 +22,21 @@ const (
 
 // Free returns how much the vault may still store on this server.
 func (s *Store) Free() (api.Bytes, error) {
-	free, size, err := s.cfg.disk(s.cfg.Dir)
-	return max(0, free-min(max(size/20, reserveMin), reserveMax)), err
-}
-
-// diskOf returns the free space and the size of the disk of a directory.
-func diskOf(dir string) (free, size api.Bytes, err error) {
-	var st unix.Statfs_t
-	err = unix.Statfs(dir, &st)
-	return api.Bytes(st.Bavail) * api.Bytes(st.Bsize), api.Bytes(st.Blocks) * api.Bytes(st.Bsize), err
+	disk, err := s.cfg.Measure(s.cfg.Dir)
+	return disk.Room(), err
 }
 
 // room returns an error unless the disk has room for more bytes of a file that has a size then.
 func (s *Store) room(more, size int64) error {
-	free, err := s.Free()
-	if size > mediumMax {
-		free -= largeMargin
+	disk, err := s.cfg.Measure(s.cfg.Dir)
+	free := disk.Room()
+	if size > mediumMax { // a base backup must not take the last room from the WAL
+		free -= disk.At(space.Full)
 	}
 	if err == nil && free < api.Bytes(more) {
 		return api.Errorf(api.CodeExhausted,
-			"the disk of %s is nearly full, and the rest is kept for the state of the rack; free space there, "+
-				"or keep fewer backups", s.cfg.Dir)
+			"the disk of %s is nearly full, and the rest is kept for the state of the rack; "+
+				"to see what uses it, run: slipway rack disk", s.cfg.Dir)
 	}
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	"slipway/api"
 	"slipway/internal/durable"
@@ -121,7 +122,11 @@ func (s *Store) recordBatch(term uint64, batch []change, dirs map[string]bool) (
 		if had && (order < 0 || order == 0 && (old.held || !c.held)) {
 			continue
 		}
-		if err := s.place(c); err != nil {
+		err := s.place(c)
+		if errors.Is(err, syscall.ENOSPC) && c.Removed && old.held && os.Remove(s.at(old)) == nil {
+			err = s.place(c) // on a full disk, the marker fits only when the file is gone
+		}
+		if err != nil {
 			return nil, err
 		}
 		s.set(c.entry)

@@ -18,6 +18,7 @@ import (
 	"slipway/api"
 	"slipway/e2e/await"
 	"slipway/e2e/s3"
+	"slipway/internal/space"
 	"slipway/server/blobs/bucket"
 )
 
@@ -79,7 +80,9 @@ func (r *rack) start(s *server) {
 			}
 			return peers, nil
 		},
-		disk: func(string) (free, size api.Bytes, _ error) { return api.Bytes(s.free.Load()), 10 * api.GiB, nil },
+		Measure: func(string) (space.Disk, error) {
+			return space.Disk{Size: 10 * api.GiB, Free: api.Bytes(s.free.Load())}, nil
+		},
 	})
 	must(r.t, err)
 	store := s.Store

@@ -17,6 +17,8 @@ import (
 
 	"slipway/api"
 	"slipway/internal/durable"
+	"slipway/internal/space"
+	"slipway/internal/space/statfs"
 	"slipway/server/blobs/bucket"
 )
 
@@ -41,8 +43,8 @@ type Config struct {
 	// Folders returns where the bucket may have files; none if the rack has no bucket.
 	Folders func() ([]bucket.Folder, error)
 	Log     *slog.Logger
-
-	disk func(dir string) (free, size api.Bytes, err error)
+	// Measure measures the disk; nil means statfs.Measure.
+	Measure func(dir string) (space.Disk, error)
 }
 
 // Store is the vault of a server. It is safe for concurrent use.
@@ -82,8 +84,8 @@ func New(cfg Config) (*Store, error) {
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
-	if cfg.disk == nil {
-		cfg.disk = diskOf
+	if cfg.Measure == nil {
+		cfg.Measure = statfs.Measure
 	}
 	s := &Store{cfg: cfg, learning: make(chan struct{}, 1), woken: make(chan struct{}, 1), putting: map[string]bool{},
 		lost: map[id]time.Time{}}

@@ -170,6 +170,7 @@ func TestDamagedCopies(t *testing.T) {
 
 // TestFullDisks: no server fills its disk, and large files leave room for small ones.
 func TestFullDisks(t *testing.T) {
+	const reserveMin, largeMargin = 10 * api.GiB / 20, 10 * api.GiB / 100
 	r := newRack(t, 3)
 	a := r.servers[0]
 	full := func(size int64) {

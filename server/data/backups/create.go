@@ -88,7 +88,7 @@ func (r *Runner) create(ctx context.Context, p *api.Process, b *api.Backup) erro
 			}, count)
 		}))
 	}()
-	b.Digest, b.Size, err = r.cfg.Objects.Put(ctx, &quotaReader{r: file, left: free / 2, free: free}, 1<<62)
+	b.Digest, b.Size, err = r.cfg.Objects.Put(ctx, &quotaReader{r: file, left: free, free: free}, 1<<62)
 	file.CloseWithError(errors.Join(err, io.ErrClosedPipe))
 	<-written
 	if err != nil {
@@ -131,8 +131,7 @@ func (c *counter) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// quotaReader fails a backup that would use more than half of the free disk space, because the state of the rack is on
-// the same disk.
+// quotaReader fails a backup that would reach into the disk's reserve.
 type quotaReader struct {
 	r          io.Reader
 	left, free api.Bytes
@@ -143,7 +142,7 @@ func (l *quotaReader) Read(p []byte) (int, error) {
 	n, err := l.r.Read(p)
 	if l.left -= api.Bytes(n); l.left < 0 {
 		return 0, api.Errorf(api.CodeExhausted,
-			"a backup may take half of what is free on the disk of a server, which has %s; free space there, or keep fewer with the option backups", l.free)
+			"the backup needs more than the %s left on the server's disk; free space there: slipway rack disk", l.free)
 	}
 	return n, err
 }

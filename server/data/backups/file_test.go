@@ -64,11 +64,10 @@ func TestArchive(t *testing.T) {
 	}
 }
 
-// TestQuotaReader: a backup may use at most half of the free disk space, because the state of the rack is on the same
-// disk.
+// TestQuotaReader: a backup may not use more than the room on the disk.
 func TestQuotaReader(t *testing.T) {
 	r := &quotaReader{r: strings.NewReader(strings.Repeat("x", 100)), left: 50, free: 100}
 	if _, err := io.ReadAll(r); api.CodeOf(err) != api.CodeExhausted || !strings.Contains(err.Error(), "100 B") {
-		t.Errorf("a backup of more than half of what is free: %v", err)
+		t.Errorf("a backup that does not fit: %v", err)
 	}
 }

@@ -145,8 +145,7 @@ func (s shelf) sendLast(ctx context.Context, record *api.VolumeRecord, to io.Wri
 	}
 }
 
-// receive stores the packs and the list that an agent sends. They may take half of what is free, because the state of
-// the rack is on the same disk.
+// receive stores the packs and the list that an agent sends. They may take as much as is free.
 func (s shelf) receive(
 	ctx context.Context, conn *filetree.Conn, d *description, free api.Bytes,
 ) (none filetree.Summary, err error) {
@@ -166,10 +165,9 @@ func (s shelf) receive(
 		switch d.Backup.Added += f.Size; {
 		case err != nil:
 			return none, err
-		case d.Backup.Added > free/2:
+		case d.Backup.Added > free:
 			return none, api.Errorf(api.CodeExhausted,
-				"a backup may take half of what is free on the disk of a server, which has %s; free space there, or keep fewer with the key backups",
-				free)
+				"the backup needs more than the %s left on the server's disk; free space there: slipway rack disk", free)
 		case next.Summary != nil:
 			return *next.Summary, nil
 		}

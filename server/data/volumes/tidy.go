@@ -49,10 +49,15 @@ func (r *runner) stored(ctx context.Context) (map[api.VolumeID][]string, error) 
 	files, err := r.Vault.List(ctx, folder)
 	names := map[api.VolumeID][]string{}
 	for _, f := range files {
-		id, _, _ := strings.Cut(strings.TrimPrefix(f.Name, folder+"/"), "/")
-		names[api.VolumeID(id)] = append(names[api.VolumeID(id)], f.Name)
+		names[shelfOf(f.Name)] = append(names[shelfOf(f.Name)], f.Name)
 	}
 	return names, err
+}
+
+// shelfOf returns the volume that a file of the vault belongs to.
+func shelfOf(name string) api.VolumeID {
+	id, _, _ := strings.Cut(strings.TrimPrefix(name, folder+"/"), "/")
+	return api.VolumeID(id)
 }
 
 // adopt gives the records the backups that were made after the state that the rack was restored to.
@@ -86,15 +91,7 @@ func (r *runner) sweep(
 	ctx context.Context, names map[api.VolumeID][]string, before map[string]time.Time,
 ) (unused map[string]time.Time, failed error) {
 	v, now := r.Store.View(), r.Now()
-	records := map[api.VolumeID]*api.VolumeRecord{}
-	for record := range v.AllVolumes() {
-		records[record.ID] = record
-	}
-	for d := range v.DeletedApps() {
-		for _, record := range d.Volumes {
-			records[record.ID] = record
-		}
-	}
+	records := recordsByID(v)
 	unused = map[string]time.Time{}
 	var due []string
 	for id, all := range names {
@@ -118,6 +115,20 @@ func (r *runner) sweep(
 		failed = errors.Join(failed, r.Vault.Remove(ctx, due...))
 	}
 	return unused, failed
+}
+
+// recordsByID returns the records of all volumes, including those of deleted apps.
+func recordsByID(v *state.View) map[api.VolumeID]*api.VolumeRecord {
+	records := map[api.VolumeID]*api.VolumeRecord{}
+	for record := range v.AllVolumes() {
+		records[record.ID] = record
+	}
+	for d := range v.DeletedApps() {
+		for _, record := range d.Volumes {
+			records[record.ID] = record
+		}
+	}
+	return records
 }
 
 // keepTimes copies since when some files are unused.
