@@ -163,6 +163,7 @@ func (s *Server) routePeers(mux *http.ServeMux) {
 	mux.Handle(registry.PeerPath, s.registry.PeerHandler(s.fromServer))
 	mux.Handle(objects.PeerPath, s.sources.Handler(s.fromServer))
 	mux.Handle(vault.PeerPath, s.vault.Handler(s.fromServer))
+	mux.Handle("POST "+peerDiskPath, peerHandler(s.answerDisk, s.fromServer))
 	mux.Handle("POST "+peerLogsPath, peerHandler(s.cfg.Lines, s.fromServer))
 	mux.Handle("POST "+peerMetricsPath, peerHandler(answerMetrics(s.history), s.fromServer))
 }

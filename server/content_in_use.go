@@ -1,6 +1,8 @@
 package server
 
 import (
+	"strings"
+
 	"slipway/api"
 	"slipway/raftstore/state"
 )
@@ -24,11 +26,15 @@ func sourcesInUse(v *state.View) map[string]bool {
 		}
 	}
 	for b := range v.AllBackups() {
-		keep[b.Digest] = true
+		if !b.OnlyInBucket() {
+			keep[b.Digest] = true
+		}
 	}
 	for d := range v.DeletedApps() { // a deleted app may be restored
 		for _, b := range d.Backups {
-			keep[b.Digest] = true
+			if !b.OnlyInBucket() {
+				keep[b.Digest] = true
+			}
 		}
 	}
 	return keep
@@ -53,12 +59,27 @@ func releaseFiles(v *state.View) (digests []string) {
 	return digests
 }
 
-// imagesInUse returns the digests that a repository must keep, nil for all. The repository of an app keeps the images
-// of the builds that still exist, and a release that can be rolled back to keeps its build. A repository that belongs
-// to no app keeps everything.
+// pinnedImages returns the digests by which the manifests of existing builds name images, as in "base@sha256:…".
+func pinnedImages(v *state.View) map[string]bool {
+	pinned := map[string]bool{}
+	for a := range v.Apps() {
+		for b := range v.Builds(a.Name) {
+			for i := range b.Services {
+				if _, digest, ok := strings.Cut(b.Services[i].Image, "@"); ok {
+					pinned[digest] = true
+				}
+			}
+		}
+	}
+	return pinned
+}
+
+// imagesInUse returns the digests that a repository must keep. The repository of an app keeps the images of the builds
+// that still exist, and a release that can be rolled back to keeps its build. A build has its own copy of each pushed
+// image that it uses, so a repository that belongs to no app only keeps what must be found there again.
 func imagesInUse(v *state.View, repo string) map[string]bool {
-	if api.CheckName("app", repo) != nil {
-		return nil
+	if shared(repo) {
+		return pinnedImages(v)
 	}
 	keep := map[string]bool{}
 	for a := range v.Apps() {

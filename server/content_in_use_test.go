@@ -21,7 +21,8 @@ func TestCollectionsKeepWhatIsInUse(t *testing.T) {
 		}
 	}
 	build := func(app api.AppName, id api.BuildID, digest string) {
-		apply(state.CreateBuild{Build: api.Build{ID: id, App: app, Source: "source of " + string(id)}})
+		apply(state.CreateBuild{Build: api.Build{ID: id, App: app, Source: "source of " + string(id),
+			Services: []api.ServiceSpec{{Name: "web", Image: "busybox@sha256:pinned"}}}})
 		if digest == "" {
 			return
 		}
@@ -47,7 +48,7 @@ func TestCollectionsKeepWhatIsInUse(t *testing.T) {
 		"shop":            {"sha256:one": true, "sha256:two": true, "sha256:five": true},
 		"blog":            {"sha256:three": true},
 		"gone":            {},
-		"library/busybox": nil,
+		"library/busybox": {"sha256:pinned": true},
 	} {
 		if diff := cmp.Diff(want, imagesInUse(v, repo)); diff != "" {
 			t.Errorf("images of %s: %s", repo, diff)

@@ -15,6 +15,7 @@ import (
 	"slipway/server/data/rehearsals"
 	"slipway/server/data/standbys"
 	"slipway/server/data/volumes"
+	"slipway/server/disks"
 	"slipway/server/edge/certificates"
 	"slipway/server/edge/dnsrecords"
 	"slipway/server/term"
@@ -116,8 +117,7 @@ func (s *Server) loops() []leaderLoop {
 		with(standbys.Run, standbys.Config{Store: store, Agents: agents, Secrets: secrets, Rand: randomSeed, Log: log}),
 		with(rehearsals.Run, rehearsals.Config{Store: store, Agents: agents, Secrets: secrets, Archives: s.archives,
 			Rand: randomSeed, Now: time.Now, Log: log}),
-		with(volumes.Run,
-			volumes.Config{Store: store, Agents: agents, Vault: s.vault, Rand: randomSeed, Now: time.Now, Log: log}),
+		with(volumes.Run, s.volumes()), s.disks.Run,
 		with(passwords.Run, passwords.Config{Store: store, Agents: agents, Secrets: secrets, Now: time.Now, Log: log}),
 		with(certificates.RotateTickets, certificates.TicketConfig{Store: store, Secrets: secrets, Now: time.Now, Log: log}),
 		with(measure.Run, measure.Config{Store: store, Loads: s.dispatch.Loads, Now: time.Now}), s.control.MarkDefaults,
@@ -149,16 +149,19 @@ func (s *Server) recordProcessed(index uint64) {
 // advanced records that the leader makes progress.
 func (s *Server) advanced() { s.advancedAt.Store(time.Now().UnixNano()) }
 
-// collect periodically deletes images and sources that are no longer needed.
+// collect periodically deletes images and sources that are no longer needed. When space is low, the leader asks for
+// that sooner; see package disks.
 func (s *Server) collect(ctx context.Context) error {
 	for range term.Ticks(ctx, collectEvery) {
-		s.collectOnce(ctx)
+		if s.leaderID() != "" { // until then, a restarted server has only the state of its last snapshot
+			s.collectOnce(ctx)
+		}
 	}
 	return nil
 }
 
 func (s *Server) collectOnce(ctx context.Context) {
-	freed, err := s.sources.Collect(objectsInUse(s.store.View()), sourceGrace)
+	freed, err := s.sources.Collect(objectsInUse(s.store.View()), disks.UploadGrace)
 	if err != nil {
 		s.cfg.Log.Warn("sources not collected", "err", err)
 	}
@@ -171,6 +174,3 @@ func (s *Server) collectOnce(ctx context.Context) {
 		s.cfg.Log.Warn("images not collected", "err", err)
 	}
 }
-
-// sourceGrace is how long an unused source is kept. A client creates its build sooner than that after the upload.
-const sourceGrace = time.Hour

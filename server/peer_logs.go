@@ -101,8 +101,11 @@ func askPeer(ctx context.Context, client *http.Client, addr string, open *pb.Ope
 		return nil, err
 	}
 	path := peerLogsPath
-	if open.GetKind() == "metrics" {
-		path = peerMetricsPath // a server of an older version has none, and says so
+	switch open.GetKind() { // a server of an older version lacks these paths, and says so
+	case "metrics":
+		path = peerMetricsPath
+	case peerDiskKind:
+		path = peerDiskPath
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+addr+path, bytes.NewReader(body))
 	if err != nil {

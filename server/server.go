@@ -28,6 +28,8 @@ import (
 	"slipway/api/pb"
 	"slipway/internal/history"
 	"slipway/internal/panics"
+	"slipway/internal/space"
+	"slipway/internal/space/statfs"
 	"slipway/raftstore"
 	"slipway/raftstore/boltlog"
 	"slipway/raftstore/keyring"
@@ -46,6 +48,7 @@ import (
 	"slipway/server/data/backups"
 	"slipway/server/data/recovery"
 	"slipway/server/data/wal"
+	"slipway/server/disks"
 	"slipway/server/dispatch"
 	"slipway/server/edge/domains"
 	"slipway/server/git"
@@ -110,6 +113,8 @@ type Config struct {
 	// NoArchives is for racks whose databases are simulated: the leader does not ask them for their WAL.
 	NoArchives bool
 	Log        *slog.Logger
+	// MeasureDisk measures the disk for all stores; nil means statfs.Measure.
+	MeasureDisk func(dir string) (space.Disk, error)
 	// Releases are the limits that hold while this server leads.
 	Releases steps.ReleaseLimits
 	// Listen opens the listeners for clients, agents, the registry and Raft; nil listens on TCP.
@@ -169,6 +174,7 @@ type Server struct {
 	git      *git.Runner
 	backups  *backups.Runner
 	archives *wal.Runner
+	disks    *disks.Manager
 	provider *pools.Runner
 	targets  *aws.Targets
 	registry *registry.Registry
@@ -194,6 +200,9 @@ func New(ctx context.Context, cfg Config) (*Server, error) {
 	}
 	if cfg.Metrics == nil {
 		cfg.Metrics = processRegistry()
+	}
+	if cfg.MeasureDisk == nil {
+		cfg.MeasureDisk = statfs.Measure
 	}
 	s := &Server{cfg: cfg, ready: make(chan struct{}), seen: map[string]serverHealth{}, machineSecret: auth.NewSecret()}
 	s.panics = panics.NewRecorder(cfg.Log)
@@ -257,12 +266,13 @@ func (s *Server) openServices() (err error) {
 	}
 	s.registry, err = registry.New(registry.Config{
 		Root: filepath.Join(s.cfg.Dir, registryDir), HTTPSecret: s.keyring.Digest([]byte("registry")),
-		Authorize: s.mayUseImages, Logger: s.cfg.Log,
+		Authorize: s.mayUseImages, Logger: s.cfg.Log, Measure: s.cfg.MeasureDisk,
 		ID: s.identity.Name().ID, Peers: s.peers, Client: s.asking, Shared: shared,
 	})
 	if err != nil {
 		return err
 	}
+	s.sources.Measure = s.cfg.MeasureDisk
 	s.sources.SetPeers(s.registry.Peers())
 	secrets := control.NewSecrets(s.keyring)
 	s.dispatch = dispatch.New(dispatch.Config{
@@ -285,6 +295,9 @@ func (s *Server) openServices() (err error) {
 	s.keeper, s.alerts = s.newKeeper(), s.newAlerts(secrets)
 	s.targets = aws.NewTargets(s.aws())
 	s.provider = s.newProvider(secrets)
+	if s.disks, err = s.newDisks(); err != nil {
+		return err
+	}
 	s.control = control.New(control.Config{
 		Store: s.store, Keyring: s.keyring, Objects: sourceFiles{s.sources, s}, Agents: tunnels{s},
 		Callers: callers{}, As: actAs, Scheduler: Planner{}, Rand: randomSeed, Now: time.Now, Log: s.cfg.Log,
@@ -294,6 +307,7 @@ func (s *Server) openServices() (err error) {
 		NewAuthority: s.authority.replacement, Images: images{s.registry}, Backups: s.backups, Loads: s.dispatch.Loads,
 		Balancers: s.dispatch.Balancers, Canaries: s.canaries, Confirmed: s.dispatch.Confirmed,
 		Archives:         s.archives,
+		Disks:            s.disks,
 		History:          s.history.Read,
 		CheckDNSProvider: s.zones().Check,
 		CheckProvider:    s.provider.Check,

@@ -23,7 +23,7 @@ func vaultKey(keys *keyring.Keyring) vault.Key {
 func (s *Server) openVault() (*vault.Store, error) {
 	return vault.New(vault.Config{
 		Dir: filepath.Join(s.cfg.Dir, vaultDir), Key: vaultKey(s.keyring), Term: s.store.Term, Peers: s.vaultPeers,
-		Client: s.asking, Folders: s.vaultFolders, Log: s.cfg.Log,
+		Client: s.asking, Folders: s.vaultFolders, Log: s.cfg.Log, Measure: s.cfg.MeasureDisk,
 	})
 }
 

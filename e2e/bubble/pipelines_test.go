@@ -42,7 +42,7 @@ func (r *rack) imageOf(content string) string {
 func (r *rack) stage(by *client.Client, content, text string) api.Image {
 	r.t.Helper()
 	var archive bytes.Buffer
-	described, _ := json.Marshal(map[string]string{"manifest": text, "git-sha": content})
+	described, _ := json.Marshal(map[string]string{"manifest": text, "git-sha": fmt.Sprintf("%.40s", content)})
 	packed := gzip.NewWriter(&archive)
 	r.tarOf(packed, "build.json", string(described), "web.B1.tar", r.imageOf(content))
 	r.must(nil, packed.Close())

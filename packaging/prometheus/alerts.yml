@@ -131,7 +131,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The disk of node {{ $labels.object }} is full, or nearly.
-          runbook: "New processes avoid the node, and databases on it fail when they cannot write. `slipway nodes info NODE` names the file system. Enlarge it, or delete files."
+          runbook: "New processes avoid the node, and databases on it fail when they cannot write. `slipway rack disk` shows what uses the space. Enlarge the disk, or add `--free`."
       - alert: SlipwayCertificateExpires
         # SlipwayTrouble comes first, when a renewal is late. This one is the last call.
         expr: max by (app, host) (slipway_certificate_expiry_timestamp_seconds) - time() < 86400

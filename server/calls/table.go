@@ -16,6 +16,8 @@ import (
 var (
 	GetRack      = one[pb.GetRackRequest, api.RackInfo]("GetRack", read)
 	ListTroubles = many[pb.AppRequest, api.Trouble]("ListTroubles", readAll)
+	GetDisks     = one[pb.DisksRequest, api.DiskReport]("GetDisks", admin)
+	FreeDisks    = one[pb.FreeDisksRequest, api.DiskReport]("FreeDisks", admin)
 	ExportRack   = one[pb.GetRackRequest, rackfile.File]("ExportRack", admin)
 	ApplyRack    = one[pb.ApplyRackRequest, rackfile.Plan]("ApplyRack", static)
 	Events       = feed[pb.EventsRequest, api.Event]("Events", readAll)

@@ -27,8 +27,9 @@ func showNodes(l *call) (*page, error) {
 	servers, err1 := l.rack.Servers(l)
 	nodes, err2 := l.nodeRows(nodesShown)
 	nodes.Own = true
-	return &page{Title: "Nodes", Tab: "nodes", Parts: []part{{ID: "nodes", Data: nodes}, {ID: "servers", Data: servers}}},
-		firstError(err1, err2)
+	return &page{Title: "Nodes", Tab: "nodes", Parts: []part{
+		{ID: "nodes", Data: nodes}, {ID: "servers", Data: servers}, {ID: "disks", Data: l.disks(nodes.Find)},
+	}}, firstError(err1, err2)
 }
 
 // nodePage is the data of the page of a node.

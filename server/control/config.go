@@ -191,6 +191,8 @@ type Config struct {
 	Backups Backups
 	// Archives reads the archives of Postgres databases. It is nil if there are none.
 	Archives Archives
+	// Disks measures and frees the disks. It may be nil.
+	Disks Disks
 	// Recovery knows what the bucket has. It may be nil.
 	Recovery Recovery
 	// CheckProvider checks whether a pool may get machines this way. NextOf returns what the rack will do next in a pool,

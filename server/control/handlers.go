@@ -7,6 +7,8 @@ func (s *Server) Handlers() []calls.Handler {
 	return []calls.Handler{
 		calls.GetRack.Handle(s.GetRack),
 		calls.ListTroubles.Handle(s.ListTroubles),
+		calls.GetDisks.Handle(s.GetDisks),
+		calls.FreeDisks.Handle(s.FreeDisks),
 		calls.ExportRack.Handle(s.ExportRack),
 		calls.ApplyRack.Handle(s.ApplyRack),
 		calls.GetKeptRelease.Handle(s.GetKeptRelease),

@@ -183,7 +183,17 @@ func findRelease(v *state.View, a *api.App, ref string) (*api.Release, error) {
 		}
 		known = append(known, string(r.ID))
 	}
+	if err == nil && number > 0 && number < a.NextRelease || wasPruned(v, a, ref) {
+		return nil, api.Errorf(api.CodeNotFound, "release %s of app %q was deleted, because it was old or its disk "+
+			"space was needed; deploy that code again, or choose another release: slipway releases -a %[2]s", ref, a.Name)
+	}
 	return nil, api.NotFoundSee("release", ref, known, "slipway releases -a "+string(a.Name))
+}
+
+// wasPruned reports whether an app had a release with an ID, and lost it for lack of disk space.
+func wasPruned(v *state.View, a *api.App, id string) bool {
+	e := v.LastEvent(state.EventReleasePruned, id)
+	return e != nil && e.App == a.Name
 }
 
 // releaseInfo describes a release.

@@ -63,6 +63,9 @@ func (s *Server) Troubles(v *state.View, app api.AppName) ([]api.Trouble, error)
 	if s.cfg.Panics != nil && app == "" {
 		in.Panics = s.cfg.Panics()
 	}
+	if s.cfg.Disks != nil {
+		in.Disks = s.cfg.Disks.Findings()
+	}
 	w := &s.troubleWatch
 	w.mu.Lock()
 	defer w.mu.Unlock()

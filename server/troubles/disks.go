@@ -21,9 +21,7 @@ func (s *search) disks() {
 			Kind: api.TroubleDisk, Object: string(n.ID), State: strings.ReplaceAll(string(n.Disk.Level), " ", "-"),
 			Summary: fmt.Sprintf("the disk of node %s is %s", nodeName(n), n.Disk.Level), Since: n.Disk.Since,
 			Urgent: n.DiskAtLeast(api.DiskNearlyFull), Evidence: []string{n.Disk.Path + ": " + n.Disk.String()},
-			Next: []string{command("", "nodes", "info", string(n.ID))},
-			Advice: "Enlarge the disk, or delete files. On its machine, this shows where they are: " +
-				"du -xhd 3 $(stat -c %m " + n.Disk.Path + ")",
+			Next: []string{diskCommand, command("", "nodes", "info", string(n.ID))}, Advice: diskAdvice,
 		}
 		if t.Urgent {
 			t.Evidence = append(t.Evidence, "the node gets no new processes")

@@ -26,6 +26,8 @@ type Input struct {
 	Failing map[api.AppName][]FailingRoute
 	// Seen returns the use of a token by its ID, or of the certificate of "node/<id>" or "server/<id>". It may be nil.
 	Seen func(name string) Sighting
+	// Disks is what the leader has measured on the disks.
+	Disks Disks
 	// Login is what the login provider has answered last.
 	Login LoginOutage
 	// Capped has the services that autoscaling cannot give the copies that they need.
@@ -41,6 +43,9 @@ var ofRack = []func(*search){
 	(*search).nodes,
 	(*search).paths,
 	(*search).disks,
+	(*search).serverDisks,
+	(*search).growingDisks,
+	(*search).pruned,
 	(*search).bucket,
 	(*search).pools,
 	(*search).addresses,
