@@ -44,7 +44,7 @@ func (s CLI) rackCommand() *cobra.Command {
 		s.rackPsCommand(), s.rackLogsCommand(), s.accessCommand(), s.rackInstallCommand(),
 		s.sharedResourcesCommand(), s.bucketCommand(), s.drillCommand())
 	c.AddCommand(s.encryptCommand(), s.uninstallCommand(), s.rackDomainCommand(), s.rackExportCommand(),
-		s.rackApplyCommand())
+		s.rackApplyCommand(), s.rackDiskCommand())
 	return c
 }
 

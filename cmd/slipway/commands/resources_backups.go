@@ -105,7 +105,9 @@ func (s CLI) backupLine(b *api.Backup) string {
 	if b.Message != "" {
 		parts = append(parts, shell.OneLine(b.Message))
 	}
-	if b.Elsewhere != "" {
+	if b.OnlyInBucket() {
+		parts = append(parts, "only in "+b.Elsewhere)
+	} else if b.Elsewhere != "" {
 		parts = append(parts, "also in "+b.Elsewhere)
 	}
 	if b.StoreProblem != "" {

@@ -1,0 +1,140 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) rackDiskCommand() *cobra.Command {
+	var free, keepDeleted, yes bool
+	c := s.NewCommand(shell.Command{
+		Use: "disk", Short: "Show what uses disk space, or free some",
+		Example: "  slipway rack disk\n  slipway rack disk --free\n  slipway rack disk --free --keep-deleted --yes",
+		Long: "Show each machine's disk by app and kind of data. RECLAIMABLE is the part that the rack deletes by\n" +
+			"itself when it needs the space.\n\n" +
+			"With --free, list what can be deleted now, ask, and delete it: caches, garbage, deleted apps, and data\n" +
+			"that a restore or a move has replaced. This also works when a disk is completely full.",
+		Run: func(ctx context.Context, _ []string) error {
+			if keepDeleted && !free {
+				return shell.Usage("--keep-deleted needs --free")
+			}
+			rack, err := s.Connect(ctx)
+			if err != nil {
+				return err
+			}
+			report, err := rack.Disks(ctx, false)
+			if err != nil {
+				return err
+			}
+			if !free {
+				return s.Print(report, func() error { return s.printDisks(report) })
+			}
+			if keepDeleted {
+				report.Deleted = nil
+			}
+			return s.freeDisks(ctx, rack, report, yes)
+		},
+	})
+	c.Flags().BoolVar(&free, "free", false, "free space now, after showing what will be deleted")
+	c.Flags().BoolVar(&keepDeleted, "keep-deleted", false, "with --free, keep deleted apps and replaced data")
+	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
+	return c
+}
+
+func diskName(d api.MachineDisk) string { return shell.OneLine(d.Machine + " (" + d.Path + ")") }
+
+func diskFill(d api.MachineDisk) string { return (&api.Disk{Size: d.Size, Free: d.Free}).String() }
+
+func (s CLI) printDisks(report api.DiskReport) error {
+	for i, d := range report.Disks {
+		if i > 0 {
+			s.Say("")
+		}
+		s.Say("%s: %s", diskName(d), diskFill(d))
+		var rows [][]string
+		for _, u := range d.Uses {
+			reclaimable := "-"
+			if u.Reclaimable > 0 {
+				reclaimable = u.Reclaimable.String()
+			}
+			rows = append(rows, []string{cmp.Or(string(u.App), "-"), string(u.Kind), u.Size.String(), reclaimable})
+		}
+		if err := s.Table([]string{"APP", "KIND", "SIZE", "RECLAIMABLE"}, rows); err != nil {
+			return err
+		}
+	}
+	s.warnUnmeasured(report)
+	return nil
+}
+
+func (s CLI) warnUnmeasured(report api.DiskReport) {
+	for _, problem := range report.Problems {
+		fmt.Fprintf(s.Err, "Not measured: %s\n", shell.OneLine(problem))
+	}
+}
+
+// freeDisks shows what a report allows to delete, asks, and deletes it.
+func (s CLI) freeDisks(ctx context.Context, rack *client.Client, shown api.DiskReport, yes bool) error {
+	s.sayFreeable(shown)
+	s.warnUnmeasured(shown)
+	if !yes {
+		if err := s.Confirm(ctx, "Delete this now?"); err != nil {
+			return err
+		}
+	}
+	s.Say("Freeing space...")
+	after, err := rack.FreeDisks(ctx, shown.Deleted)
+	if err != nil {
+		return err
+	}
+	for _, d := range after.Disks {
+		s.Say("Freed %s on %s: %s", d.Freed, diskName(d), diskFill(d))
+		for _, u := range d.Uses {
+			if u.Kind == api.DiskGarbage && u.Size-u.Reclaimable >= api.MiB {
+				s.Say("  %s of garbage remains for now, because a recent upload, build or backup may need it.",
+					u.Size-u.Reclaimable)
+			}
+		}
+	}
+	if len(after.Problems) > 0 {
+		return api.Errorf(api.CodeUnavailable, "some space was not freed: %s", strings.Join(after.Problems, "; "))
+	}
+	return s.Print(after, shell.Nothing)
+}
+
+func (s CLI) sayFreeable(report api.DiskReport) {
+	s.Say("Caches and garbage to delete:")
+	deleted := map[api.AppName]api.Bytes{}
+	for _, d := range report.Disks {
+		sizes := map[api.DiskKind]api.Bytes{}
+		for _, u := range d.Uses {
+			sizes[u.Kind] += u.Reclaimable
+			if u.Kind == api.DiskDeleted {
+				deleted[u.App] += u.Size
+			}
+		}
+		s.Say("  %s: %s of build cache, %s of unused images, %s of garbage", diskName(d),
+			sizes[api.DiskBuildCache], sizes[api.DiskUnpacked], sizes[api.DiskGarbage])
+	}
+	if len(report.Deleted) == 0 {
+		return
+	}
+	s.Say("Data to delete PERMANENTLY (to keep it, add --keep-deleted):")
+	var total api.Bytes
+	for _, d := range report.Deleted {
+		s.Say("  %s", shell.OneLine(d.Summary))
+		total += deleted[d.App]
+		delete(deleted, d.App)
+	}
+	if total > 0 {
+		s.Say("  Deleted apps and replaced data take about %s.", total)
+	}
+}
