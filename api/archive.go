@@ -56,6 +56,9 @@ type Archive struct {
 	Replaced time.Time `json:"replaced,omitzero"`
 	// Outdated means that all windows have the data of before, because the present ones have no base backup yet.
 	Outdated bool `json:"outdated,omitempty"`
+	// Shortened is since when the windows lack times that the option history asks for, because the rack needed the disk
+	// space. It is zero again once those times would have expired anyway.
+	Shortened time.Time `json:"shortened,omitzero" since:"14"`
 }
 
 // Latest returns the latest time to which the database can be restored; zero for none. The archive may be nil.
@@ -64,6 +67,14 @@ func (a *Archive) Latest() time.Time {
 		return time.Time{}
 	}
 	return a.Windows[len(a.Windows)-1].To
+}
+
+// Earliest returns the earliest time to which the database can be restored; zero for none. The archive may be nil.
+func (a *Archive) Earliest() time.Time {
+	if a == nil || len(a.Windows) == 0 {
+		return time.Time{}
+	}
+	return a.Windows[0].From
 }
 
 // Setback is something that fails again and again.

@@ -105,7 +105,8 @@ func TestADroppedTableIsBackFromOneSecondBefore(t *testing.T) {
 	a.has("database", "1 2 3")
 
 	a.awaitWindows(2)
-	contains(t, "the information", a.Must("resources", "info", "database", "-a", a.app), "Window", "Gap", "Base backup")
+	contains(t, "the information", a.Must("resources", "info", "database", "-a", a.app), "Window", "Gap", "Base backup",
+		"Archive size")
 	a.refuses("--at", api.FormatMoment(a.archive().Windows[1].From.Add(-10*time.Millisecond)), "is in a gap")
 }
 

@@ -107,6 +107,10 @@ func (c *change) archiveEvents(r *api.VolumeRecord, old *api.Archive, gap string
 	if a.Stalled != nil && old.Stalled == nil {
 		c.event("archive.stalled", r.App, r.Name(), a.Stalled.Message)
 	}
+	if !a.Shortened.IsZero() && len(a.Windows) > 0 && (old.Shortened.IsZero() || a.Earliest().After(old.Earliest())) {
+		c.event("archive.shortened", r.App, r.Name(),
+			"old history was deleted to free disk space; the restore window now begins at "+api.FormatMoment(a.Earliest()))
+	}
 	if a.BaseFailed != nil && old.BaseFailed == nil {
 		c.event("archive.failed", r.App, r.Name(), a.BaseFailed.Message)
 	}

@@ -54,6 +54,16 @@ func (s *search) archiveTrouble(r *api.VolumeRecord) (t api.Trouble, found bool)
 		t.State, t.Since, t.Urgent = string(a.Base.Status), a.Base.Ended, a.Base.Status == api.BackupDamaged
 		t.Summary = fmt.Sprintf("the last base backup of %s is %s", name, a.Base.Status)
 		t.Evidence = []string{fmt.Sprintf("base backup %s: %s", a.Base.ID, a.Base.Message)}
+	case !a.Shortened.IsZero() && len(a.Windows) > 0:
+		t.State, t.Since = "shortened", a.Shortened
+		t.Summary = "the restore window of " + name + " was shortened to free disk space"
+		t.Evidence = []string{
+			"the earliest time that can be restored is " + stamp(a.Earliest()),
+			fmt.Sprintf("its archive takes %s on each server", a.Size),
+		}
+		t.Next = []string{command(r.App, "resources", "info", name)}
+		t.Advice = "The window grows back when the servers have room. Free disk space, give the rack a bucket for the " +
+			"older history, or ask for fewer days with the option history."
 	default:
 		return t, false
 	}

@@ -164,6 +164,12 @@ func (s CLI) archiveLines(a *api.Archive) (lines []string) {
 		lines = append(lines, "Base backup", strings.TrimSuffix(
 			fmt.Sprintf("%s, %s, %s: %s", b.ID, s.Ago(b.Ended), b.Status, shell.OneLine(b.Message)), ": "))
 	}
+	if a.Size > 0 {
+		lines = append(lines, "Archive size", a.Size.String())
+	}
+	if !a.Shortened.IsZero() {
+		lines = append(lines, "Problem", "the window was shortened to free disk space on the servers")
+	}
 	if b := a.Stalled; b != nil {
 		lines = append(lines, "Problem", "its changes are not archived: "+shell.OneLine(b.Message))
 	}

@@ -76,3 +76,12 @@ func TestAfterALoss(t *testing.T) {
 		}
 	}
 }
+
+func TestInfoShowsTheSizeOfAnArchiveAndAShortenedWindow(t *testing.T) {
+	for _, since := range []time.Time{{}, noonOfMay} {
+		got := strings.Join(CLI{}.archiveLines(&api.Archive{Size: 191 * api.MiB, Shortened: since}), " ")
+		if !strings.Contains(got, "Archive size 191 MiB") || strings.Contains(got, "shortened") == since.IsZero() {
+			t.Errorf("shortened since %s: %s", since, got)
+		}
+	}
+}
