@@ -82,7 +82,7 @@ func (r *Runner) create(ctx context.Context, p *api.Process, b *api.Backup) erro
 	go func() {
 		defer close(written)
 		in.CloseWithError(panics.Catch(ctx, func() error {
-			return write(in, key.Recipient(), func(w io.Writer) error {
+			return Write(in, key.Recipient(), func(w io.Writer) error {
 				dumped.w = w
 				return r.shell(ctx, p, script, nil, dumped)
 			}, count)

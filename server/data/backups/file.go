@@ -12,10 +12,10 @@ import (
 )
 
 // rows has the number of rows of each table.
-type rows map[string]int64
+type rows = map[string]int64
 
-// write writes a file: first the output of dump, then the result of count.
-func write(w io.Writer, to age.Recipient, dump func(io.Writer) error, count func() (rows, error)) error {
+// Write writes the file of a backup: first the output of dump, then the result of count.
+func Write(w io.Writer, to age.Recipient, dump func(io.Writer) error, count func() (rows, error)) error {
 	sealed, err := age.Encrypt(w, to)
 	if err != nil {
 		return fmt.Errorf("encrypt the dump: %w", err)

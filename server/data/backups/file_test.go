@@ -21,7 +21,7 @@ func archived(t testing.TB, dump string, had rows) ([]byte, *age.X25519Identity)
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
-	err = write(&out, key.Recipient(), func(w io.Writer) error {
+	err = Write(&out, key.Recipient(), func(w io.Writer) error {
 		_, err := io.WriteString(w, dump)
 		return err
 	}, func() (rows, error) { return had, nil })
@@ -56,7 +56,7 @@ func TestArchive(t *testing.T) {
 		}
 	}
 	broken := errors.New("the database went away")
-	if err := write(io.Discard, key.Recipient(), func(io.Writer) error { return broken }, nil); !errors.Is(err, broken) {
+	if err := Write(io.Discard, key.Recipient(), func(io.Writer) error { return broken }, nil); !errors.Is(err, broken) {
 		t.Errorf("a dump that broke: %v", err)
 	}
 	if _, err := read(bytes.NewReader(archive), key, func(io.Reader) error { return broken }); !errors.Is(err, broken) {

@@ -40,6 +40,9 @@ func flavourOf(ctx context.Context, db database) (string, error) {
 	return strings.Join(words, "_"), nil
 }
 
+// flavour implements feed.
+func (s *stream) flavour(ctx context.Context) (string, error) { return flavourOf(ctx, s.db) }
+
 func marker(id api.BackupID) string { return "slipway " + string(id) }
 
 // createBase implements feed. It writes a marker after the base backup.
@@ -72,7 +75,8 @@ func (f *flow) putBase(ctx context.Context, b *base, write func(io.Writer) error
 	}
 	files := &meter{limit: 1 << 62}
 	err = pipe(ctx, func(w io.Writer) error {
-		z, err := zstd.NewWriter(&meter{w: w, limit: room / 2}, zstd.WithEncoderLevel(zstd.SpeedFastest))
+		z, err := zstd.NewWriter(&meter{w: w, limit: room / 2}, zstd.WithEncoderLevel(zstd.SpeedFastest),
+			zstd.WithEncoderConcurrency(2), zstd.WithWindowSize(1<<20))
 		if err != nil {
 			return err
 		}
@@ -96,7 +100,7 @@ type meter struct {
 func (m *meter) Write(p []byte) (int, error) {
 	if m.n += api.Bytes(len(p)); m.n > m.limit {
 		return 0, api.Errorf(api.CodeExhausted,
-			"a base backup may take half of what is free on the disk of the leader, which is %s; free space there",
+			"the base backup needs more than %s, which is half of the room for backups on the leader's disk; free space there",
 			m.limit/api.MiB*api.MiB)
 	}
 	return m.w.Write(p)

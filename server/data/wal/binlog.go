@@ -129,7 +129,7 @@ func (b *binlog) resume(ctx context.Context, o origin, system string) error {
 		return brokenError{"a file of its binary log is missing in the archive"}
 	}
 	if n := len(last.parts); n > 0 && last.end > b.file.at {
-		data, err := b.archive.lastPiece(ctx, last.parts[n-1].piece)
+		data, err := b.archive.lastPiece(ctx, last.parts[n-1], last.end-min(last.end, overlapMax))
 		b.remember(data)
 		return err
 	}
@@ -185,12 +185,12 @@ type chunk struct {
 }
 
 func (b *binlog) read(offset int64) (c chunk, err error) {
-	answer, err := b.ask(fmt.Sprint("read ", b.file.file(), offset, pieceMax))
+	answer, err := b.ask(fmt.Sprint("read ", b.file.file(), offset, packedMax))
 	if err != nil {
 		return c, err
 	}
 	var now, n int64
-	if _, err := fmt.Sscan(answer, &now, &c.closed, &c.size, &n); err != nil || n < 0 || n > pieceMax {
+	if _, err := fmt.Sscan(answer, &now, &c.closed, &c.size, &n); err != nil || n < 0 || n > packedMax {
 		return c, fmt.Errorf("the database describes its binary log as %.80q", answer)
 	}
 	defer b.watch().Stop()
@@ -311,6 +311,9 @@ func (b *binlog) restorePoint(ctx context.Context, _ string) (api.Position, time
 	p, err := b.present(ctx, false)
 	return api.Position{History: b.history, Timeline: p.file.timeline, LSN: uint64(p.at)}, p.through, err
 }
+
+// flavour implements feed.
+func (b *binlog) flavour(context.Context) (string, error) { return b.db.mysql.flavour, nil }
 
 // createBase implements feed. The dump needs the log from where a file begins, for its first event describes the rest.
 func (b *binlog) createBase(ctx context.Context, id api.BackupID, days int) (*base, error) {

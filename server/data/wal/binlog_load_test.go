@@ -48,7 +48,7 @@ func TestAProofNeedsATransaction(t *testing.T) {
 		b := &base{end: end, flavour: tools.flavour, size: api.Bytes(len(dump)), files: []vault.File{{Name: "dump"}}}
 		pieces := []piece{{timeline: timelineOf(1), end: end, File: vault.File{Name: "log"}}}
 		a := archive{vault: plainFiles{files: map[string]string{"dump": dump, "log": log.String()}}}
-		return a.prove(t.Context(), reach{h, b, runs(pieces, h.path)[0]}, target{database: db, mysql: tools})
+		return a.prove(t.Context(), reach{h, b, runs(pieces, h.path)[0]}, end, target{database: db, mysql: tools})
 	}
 	if got, err := prove(); got != untried || !errors.Is(err, errNothingToReplay) {
 		t.Errorf("without a transaction, the base backup is %q: %v", got, err)

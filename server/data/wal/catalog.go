@@ -47,6 +47,7 @@ type base struct {
 	days       int    // how far the database could go back when it was made
 	flavour    string // see flavourScript
 	verdict    verdict
+	replayed   []time.Time  // when it was proved again with its log, by the leader's clock
 	files      []vault.File // the data come first
 }
 
@@ -62,11 +63,12 @@ const (
 
 // The names of the files, below the folder of a history.
 const (
-	historyName = "%012x-%s"
-	forkName    = "fork/%08X-%016X"
-	pieceName   = "wal/%08X-%016X-%016X-%d"
-	baseData    = "data"
-	baseInfo    = "info-%X-%X-%X-%d-%d-%X-%d-%s"
+	historyName  = "%012x-%s"
+	forkName     = "fork/%08X-%016X"
+	pieceName    = "wal/%08X-%016X-%016X-%d"
+	baseData     = "data"
+	baseReplayed = "replayed-%d"
+	baseInfo     = "info-%X-%X-%X-%d-%d-%X-%d-%s"
 )
 
 func (p *piece) name() string {
@@ -149,6 +151,11 @@ func parseBase(id string, files []vault.File) *base {
 			hasData, files[0], files[i] = true, f, files[0]
 		case b.verdict != damaged && (v == proved || v == flawed || v == damaged):
 			b.verdict = v
+		default:
+			var at int64
+			if _, err := fmt.Sscanf(part, baseReplayed, &at); err == nil {
+				b.replayed = append(b.replayed, time.UnixMilli(at).UTC())
+			}
 		}
 	}
 	if !hasData || b.segment < pageSize || b.segment > lsn(api.GiB) {

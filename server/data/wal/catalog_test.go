@@ -249,13 +249,16 @@ func TestWhenABaseBackupIsDue(t *testing.T) {
 		want time.Time
 	}{
 		"the first":             {archived().wal(1, 1), time.Time{}},
-		"by the schedule":       {archived().base(untried).wal(3, 1), hour(26)},
+		"after little WAL":      {archived().base(proved).wal(100, 1), hour(2).Add(baseAgeMax)},
+		"by the schedule":       {archived().base(proved).wal(50, 1).wal(9, segment), hour(56 + 24)},
+		"after a flawed one":    {archived().base(flawed), hour(26)},
+		"for other days":        {archived().lower(30).base(proved), hour(26)},
 		"in a new history":      {archived().base(proved).begin().wal(1, 1), time.Time{}},
 		"after a missing piece": {archived().base(proved).hole().wal(1, 1), time.Time{}},
 		"after a damaged one":   {archived().base(proved).base(damaged), hour(4)},
 		"after much WAL":        {archived().base(proved).wal(129, segment), time.Time{}},
 	} {
-		if got := c.catalog().baseDue(c.history, asDated, daily); !got.Equal(c.want) {
+		if got := c.catalog().baseDue(c.situation()); !got.Equal(c.want) {
 			t.Errorf("%s: it is due at %s", name, got)
 		}
 	}

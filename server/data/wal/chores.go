@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"slipway/api"
@@ -38,6 +39,11 @@ type chores struct {
 	made time.Time
 	// off is since when this leader has seen the archive turned off.
 	off time.Time
+	// suspect is a base backup from which the latest moment could not be restored.
+	suspect api.BackupID
+	// flavour is that of the feed flavoured; "" if it is not known.
+	flavour   string
+	flavoured feed
 }
 
 // runChores makes and proves base backups, and removes what has expired, until ctx ends.
@@ -81,26 +87,41 @@ func (c *chores) work(ctx context.Context) (time.Duration, error) {
 	if err != nil {
 		return retryMax, err
 	}
-	last, found := all.lastReach(s.about().history)
-	now := c.cfg.Now()
-	ended := func(b *base) time.Time { return c.endedAt(b, now) }
-	nextTurn := func(after time.Time) time.Time { return backups.NextTurn(c.key, w.schedule, after) }
-	due := all.baseDue(s.about().history, ended, nextTurn)
+	in := c.situation(ctx, s, w)
+	base, proof := all.baseDue(in), later(all.proofDue(in), c.proofAfter)
 	if c.last == s {
-		due = later(due, c.baseAfter)
+		base = later(base, c.baseAfter)
 	}
-	if !due.After(now) {
-		_, err := c.createBase(ctx, s)
-		return time.Second, cmp.Or(err, untidy)
+	last, found := all.lastReach(in.history)
+	provable := found && !proof.After(in.now)
+	switch {
+	case provable && last.base.verdict == untried: // first, or a busy database might never have a proved one
+		err = c.prove(ctx, last)
+	case !base.After(in.now):
+		_, err = c.createBase(ctx, s)
+	case provable:
+		err = c.proveAgain(ctx, last)
+	default:
+		return min(base.Sub(in.now), proof.Sub(in.now), choresEvery), untidy
 	}
-	if found && last.base.verdict == untried {
-		proof := later(c.proofAfter, ended(last.base).Add(proofDelay))
-		if !proof.After(now) {
-			return time.Second, cmp.Or(c.prove(ctx, last), untidy)
-		}
-		return min(due.Sub(now), proof.Sub(now), choresEvery), untidy
+	return time.Second, cmp.Or(err, untidy)
+}
+
+// situation collects what the schedule depends on.
+func (c *chores) situation(ctx context.Context, s feed, w wish) situation {
+	if c.flavoured != s || c.flavour == "" {
+		ctx, cancel := context.WithTimeout(ctx, queryMax)
+		defer cancel()
+		c.flavoured = s
+		c.flavour, _ = s.flavour(ctx) // the next round asks again
 	}
-	return min(due.Sub(now), choresEvery), untidy
+	in := situation{
+		history: s.about().history, now: c.cfg.Now(), made: c.made, days: w.days, flavour: c.flavour, suspect: c.suspect,
+		nextTurn: func(after time.Time) time.Time { return backups.NextTurn(c.key, w.schedule, after) },
+	}
+	in.room, _ = c.archive.room() // the feed reports a lack of room
+	c.with(func() { in.failed, in.unwanted = c.said.BaseFailed != nil, c.unwanted })
+	return in
 }
 
 // lastReach returns the newest base backup of a history that leads to the end of its WAL.
@@ -114,19 +135,6 @@ func (c catalog) lastReach(history string) (last reach, found bool) {
 		return last, false
 	}
 	return all[len(all)-1], true
-}
-
-// baseDue returns when a history needs its next base backup; zero for at once. So that a restore does not take too
-// long, that is also when the WAL since the last one is much larger than the database.
-func (c catalog) baseDue(history string, ended func(*base) time.Time, nextTurn func(time.Time) time.Time) time.Time {
-	last, found := c.lastReach(history)
-	if !found || ended(last.base).IsZero() || api.Bytes(last.run.end-last.base.end) > max(4*last.base.size, 2*api.GiB) {
-		return time.Time{}
-	}
-	if newest := last.history.bases[len(last.history.bases)-1]; newest != last.base {
-		return ended(newest).Add(againAfter)
-	}
-	return nextTurn(ended(last.base))
 }
 
 // inTurn runs a task when a turn is free, for at most taskMax.
@@ -158,7 +166,7 @@ func (c *chores) createBase(ctx context.Context, s feed) (b *base, err error) {
 	}
 	now := c.cfg.Now()
 	if err == nil {
-		c.made = now
+		c.made, c.proofAfter = now, time.Time{}
 	}
 	c.last, c.baseAfter = s, now.Add(time.Minute)
 	c.with(func() {
@@ -170,18 +178,46 @@ func (c *chores) createBase(ctx context.Context, s feed) (b *base, err error) {
 	return b, err
 }
 
-// prove proves a base backup, and records the verdict. The error is about that record.
-func (c *chores) prove(ctx context.Context, r reach) error {
-	result, disk := untried, r.point(r.base.ended, r.base.end).Disk
-	why := inTurn(ctx, c.proving, func(ctx context.Context) error {
+// try restores a base backup and its log up to a position in a separate process. began is false if it got no process.
+func (c *chores) try(ctx context.Context, r reach, end lsn) (result verdict, began bool, why error) {
+	disk := r.point(r.base.ended, end).Disk
+	why = inTurn(ctx, c.proving, func(ctx context.Context) error {
 		return c.cfg.Trial(ctx, c.key, r.base.id, disk, func(ctx context.Context, p *api.Process) error {
 			into, err := c.open(p)
 			if err == nil {
-				result, err = c.archive.prove(ctx, r, into)
+				began = true
+				result, err = c.archive.prove(ctx, r, end, into)
 			}
 			return err
 		})
 	})
+	return result, began, why
+}
+
+// proveAgain restores the latest moment from a proved base backup. If that fails, a new base backup is due. The old one
+// loses its verdict only if it also fails without the later log, because the earlier part of its window may still work.
+func (c *chores) proveAgain(ctx context.Context, r reach) error {
+	result, began, why := c.try(ctx, r, r.run.end)
+	now := c.cfg.Now()
+	c.proofAfter = now.Add(againAfter)
+	switch {
+	case result == proved:
+		return c.archive.put(ctx, r.history.id, r.base.name(fmt.Sprintf(baseReplayed, now.UnixMilli())), nil)
+	case !began, ctx.Err() != nil, api.CodeOf(why) == api.CodeUnavailable:
+		return why
+	}
+	c.suspect = r.base.id
+	if result != damaged {
+		return why
+	}
+	c.note(ctx, "a test restore of the latest moment failed, so the rack makes a new base backup: "+
+		setback(nil, now, why).Message)
+	return c.prove(ctx, r)
+}
+
+// prove proves a base backup, and records the verdict. The error is about that record.
+func (c *chores) prove(ctx context.Context, r reach) error {
+	result, _, why := c.try(ctx, r, r.base.end)
 	r.base.verdict, c.proofAfter = result, time.Time{}
 	said := r.base.public()
 	if why != nil {
@@ -233,13 +269,14 @@ func (c *chores) tidy(ctx context.Context, days int) (failed error) {
 	} else if c.off = cmp.Or(c.off, c.cfg.Now()); c.cfg.Now().Sub(c.off) < loweredAfter {
 		return nil // all of it may have expired already, if the database was down
 	}
-	all, err := c.archive.read(ctx)
-	if err != nil || len(all) == 0 {
+	files, err := c.archive.vault.List(ctx, c.archive.folder)
+	if err != nil {
 		return err
 	}
+	all := parseCatalog(c.archive.folder, files) // the names of evicted files expire like the others
 	for _, h := range all {
 		for _, list := range h.joinable() {
-			failed = cmp.Or(failed, c.archive.join(ctx, h.id, list))
+			failed = cmp.Or(failed, c.joining.Take(ctx, func() error { return c.archive.join(ctx, h.id, list) }))
 		}
 	}
 	if c.isRead(c.id) {

@@ -16,15 +16,14 @@ func checkClock(through, databaseNow time.Time) error {
 	return nil
 }
 
-// endedAt returns when a base backup has ended, for the schedule of its proof and its successor. If the database has
-// dated it in the future, that is when this leader last made one. Zero means unknown, and makes both due.
-func (c *chores) endedAt(b *base, now time.Time) time.Time {
-	for _, at := range []time.Time{b.ended, c.made} {
+// latestPast returns the latest of some times that is not in the future; zero for none.
+func latestPast(now time.Time, times ...time.Time) (latest time.Time) {
+	for _, at := range times {
 		if !state.FromFuture(at, now) {
-			return at
+			latest = later(latest, at)
 		}
 	}
-	return time.Time{}
+	return latest
 }
 
 // cutoffOf returns the time before which the files of the history at an index expire. One with times from the future

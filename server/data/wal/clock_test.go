@@ -6,7 +6,6 @@ import (
 	"time"
 )
 
-func asDated(b *base) time.Time   { return b.ended }
 func daily(t time.Time) time.Time { return t.Add(day) }
 
 // TestABaseBackupFromTheFuture: another one is due at once, but only one if the database's clock stays ahead.
@@ -14,10 +13,10 @@ func TestABaseBackupFromTheFuture(t *testing.T) {
 	l := archived()
 	l.now = 9000
 	l.base(proved)
-	for made, want := range map[time.Time]time.Time{{}: {}, hour(9001): {}, hour(4): hour(28)} {
-		c := &chores{made: made}
-		ended := func(b *base) time.Time { return c.endedAt(b, hour(5)) }
-		if due := l.catalog().baseDue(l.history, ended, daily); !due.Equal(want) {
+	for made, want := range map[time.Time]time.Time{{}: {}, hour(9001): {}, hour(4): hour(4).Add(baseAgeMax)} {
+		in := l.situation()
+		in.made, in.now = made, hour(5)
+		if due := l.catalog().baseDue(in); !due.Equal(want) {
 			t.Errorf("made at %s: the next is due at %s, want %s", made, due, want)
 		}
 	}

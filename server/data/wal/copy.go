@@ -45,6 +45,9 @@ func (r *Runner) Present(ctx context.Context, k api.ServiceKey, release api.Rele
 	defer cancel()
 	p, ok = s.present(ctx, *record.Archive)
 	p.Volume = record.ID
+	if ok {
+		r.lend(p.Base, untilLoaded)
+	}
 	return p, ok
 }
 

@@ -18,6 +18,8 @@ type feed interface {
 	restorePoint(ctx context.Context, name string) (api.Position, time.Time, error)
 	// createBase makes a base backup. It counts when the vault has the log up to its end.
 	createBase(ctx context.Context, id api.BackupID, days int) (*base, error)
+	// flavour returns the flavour that a base backup would have now.
+	flavour(ctx context.Context) (string, error)
 	about() *flow
 }
 

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -12,6 +13,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/server/blobs/vault"
 	"slipway/server/term"
 )
 
@@ -67,6 +69,10 @@ type keeper struct {
 	disconnect func()
 	// said has what the vault does not say: Held, Stalled, BaseFailed, Unsupported, and the Message of Base.
 	said api.Archive
+	// unwanted is a base backup that Trim wants replaced, so that the log after it can go.
+	unwanted api.BackupID
+	// unseen is how much log was stored since that last woke the chores.
+	unseen lsn
 }
 
 func newKeeper(r *Runner, record *api.VolumeRecord) *keeper {
@@ -79,7 +85,19 @@ func newKeeper(r *Runner, record *api.VolumeRecord) *keeper {
 	if record.Archive != nil {
 		k.said = *record.Archive
 	}
+	k.archive.logged = k.logged
 	return k
+}
+
+// logged wakes the chores during a burst of writes, which may call for a base backup before their next round.
+func (k *keeper) logged(size lsn) {
+	const wakeEvery = 256 << 20
+	k.with(func() {
+		if k.unseen += size; k.unseen >= wakeEvery {
+			k.unseen = 0
+			k.wakeChores.send()
+		}
+	})
 }
 
 func wishOf(v *state.View, record *api.VolumeRecord) (w wish) {
@@ -150,6 +168,21 @@ func (k *keeper) complete(a *api.Archive) {
 	}
 }
 
+// summary returns what follows from the files of an archive and from its last summary, which may be nil.
+func (a archive) summary(files []vault.File, old *api.Archive, now time.Time) api.Archive {
+	old = cmp.Or(old, &api.Archive{})
+	s, untrimmed := summarise(a.folder, files), parseCatalog(a.folder, files)
+	s.Marks, s.Replaced, s.Through = old.Marks, old.Replaced, later(s.Through, old.Through)
+	s.Outdated = untrimmed.outdated(old.Replaced)
+	if !slices.Equal(s.Windows, untrimmed.windows()) {
+		s.Shortened = old.Shortened
+		if s.Shortened.IsZero() {
+			s.Shortened = now.UTC()
+		}
+	}
+	return s
+}
+
 // note records the summary of the archive in the state, if it has changed. gap is that of state.NoteArchive.
 func (k *keeper) note(ctx context.Context, gap string) {
 	k.noting.Lock()
@@ -165,9 +198,7 @@ func (k *keeper) note(ctx context.Context, gap string) {
 	a := old
 	files, err := k.archive.vault.List(ctx, k.archive.folder)
 	if err == nil {
-		a = summarise(k.archive.folder, files)
-		a.Marks, a.Replaced, a.Through = old.Marks, old.Replaced, later(a.Through, old.Through)
-		a.Outdated = parseCatalog(k.archive.folder, files).outdated(old.Replaced)
+		a = k.archive.summary(files, &old, k.cfg.Now())
 	} else if a.Base != nil {
 		a.Base = new(*a.Base)
 	}

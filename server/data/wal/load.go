@@ -72,19 +72,19 @@ func (a archive) loadBase(ctx context.Context, r reach, into target) (func(p api
 		if err != nil {
 			return err
 		}
-		if proof {
+		if proof && lsn(p.Position.LSN) == r.base.end {
 			return replay(ctx, r, into, true, last, "recovery_target_name="+marker(r.base.id))
 		}
-		return replay(ctx, r, into, false, last, "recovery_target_lsn="+last.String())
+		return replay(ctx, r, into, proof, last, "recovery_target_lsn="+last.String())
 	}, a.unpack(ctx, r.base, into)
 }
 
-// prove restores a base backup up to its marker, and checks its tables and indexes. The error explains any other
-// verdict than proved.
-func (a archive) prove(ctx context.Context, r reach, into target) (verdict, error) {
+// prove restores a base backup up to its marker or a later position, and checks its tables and indexes. The error
+// explains any other verdict than proved.
+func (a archive) prove(ctx context.Context, r reach, end lsn, into target) (verdict, error) {
 	rest, err := a.loadBase(ctx, r, into)
 	if err == nil {
-		err = rest(r.point(r.base.ended, r.base.end), true)
+		err = rest(r.point(r.base.ended, end), true)
 	}
 	_, unreadable := errors.AsType[*fileError](err)
 	_, wrong := errors.AsType[*invalidError](err)
@@ -132,7 +132,7 @@ func (a archive) copyBase(ctx context.Context, b *base, w io.Writer) error {
 		return &fileError{name, err}
 	}
 	defer f.Close()
-	z, err := zstd.NewReader(f)
+	z, err := zstd.NewReader(f, zstd.WithDecoderConcurrency(2))
 	if err != nil {
 		return err
 	}

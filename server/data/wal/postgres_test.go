@@ -87,7 +87,7 @@ func TestDamageIsNeverAShorterRestore(t *testing.T) {
 	}
 
 	a.faults.damaged[c[0].bases[0].files[0].Name] = true
-	got, err := a.prove(t.Context(), a.catalog().reaches()[0], target{database: newServer(t)})
+	got, err := a.prove(t.Context(), a.catalog().reaches()[0], c[0].bases[0].end, target{database: newServer(t)})
 	if a.fails(err, ".data"); got != damaged {
 		t.Errorf("a damaged base backup is %q", got)
 	}
@@ -202,7 +202,7 @@ func TestAFullVault(t *testing.T) {
 	}
 	f, err = a.try(db, origin{anew: true})
 	a.check(err)
-	if due := a.catalog().baseDue(f.history, asDated, nil); !due.IsZero() {
+	if due := a.catalog().baseDue(situation{history: f.history}); !due.IsZero() {
 		t.Errorf("the next base backup is due at %s", due)
 	}
 	a.base(f)
@@ -235,7 +235,7 @@ func TestProofs(t *testing.T) {
 	judge := func(want verdict, words ...string) {
 		t.Helper()
 		all := a.catalog().reaches()
-		got, err := a.prove(t.Context(), all[len(all)-1], target{database: newServer(t)})
+		got, err := a.prove(t.Context(), all[len(all)-1], all[len(all)-1].base.end, target{database: newServer(t)})
 		if a.fails(err, words...); got != want {
 			t.Errorf("the base backup is %q (%v), want %q", got, err, want)
 		}
@@ -244,12 +244,12 @@ func TestProofs(t *testing.T) {
 
 	wrong := a.catalog().reaches()[0]
 	wrong.base.id = "KOTHERMARKS"
-	got, err := a.prove(t.Context(), wrong, target{database: newServer(t)})
+	got, err := a.prove(t.Context(), wrong, wrong.base.end, target{database: newServer(t)})
 	if a.fails(err, "before configured recovery target"); got != damaged {
 		t.Errorf("without its marker, a base backup is %q", got)
 	}
 	wrong.base.flavour = "9_other"
-	got, err = a.prove(t.Context(), wrong, target{database: newServer(t)})
+	got, err = a.prove(t.Context(), wrong, wrong.base.end, target{database: newServer(t)})
 	if a.fails(err, "those of Postgres 9 other", "--to"); got != untried {
 		t.Errorf("in another image, a base backup is %q", got)
 	}

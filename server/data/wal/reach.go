@@ -105,13 +105,11 @@ func (c catalog) outdated(replaced time.Time) bool {
 
 // summarise returns what follows from the files of an archive. The newest base backup has no message.
 func summarise(folder string, files []vault.File) (a api.Archive) {
-	c := parseCatalog(folder, files)
+	c := parseCatalog(folder, readable(files))
 	a.Windows, a.Through = c.windows(), c.through()
 	a.InBucket = parseCatalog(folder,
 		slices.DeleteFunc(slices.Clone(files), func(f vault.File) bool { return !f.InBucket && !saysDamaged(f) })).windows()
-	for _, f := range files {
-		a.Size += f.Size
-	}
+	a.Size = sizeOf(files)
 	if b := c.newestBase(); b != nil {
 		a.Base = b.public()
 	}

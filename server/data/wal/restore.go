@@ -31,13 +31,9 @@ func (r *Runner) Describe(ctx context.Context, record *api.VolumeRecord) (api.Ar
 	if err != nil {
 		return api.Archive{}, err
 	}
-	now := summarise(a.folder, files)
+	now := a.summary(files, record.Archive, r.cfg.Now())
 	if k := r.keeper(record.ID); k != nil {
 		k.complete(&now)
-	}
-	if old := record.Archive; old != nil {
-		now.Marks, now.Replaced, now.Through = old.Marks, old.Replaced, later(now.Through, old.Through)
-		now.Outdated = parseCatalog(a.folder, files).outdated(old.Replaced)
 	}
 	return now, nil
 }
@@ -71,6 +67,7 @@ func (r *Runner) Find(ctx context.Context, record *api.VolumeRecord, m api.When)
 		p, err = c.at(m.At)
 	}
 	p.Volume = record.ID
+	r.lend(p.Base, untilRecorded)
 	return p, err
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"time"
 
@@ -88,13 +89,9 @@ func (s *stream) resume(ctx context.Context, o origin) error {
 		return nil
 	}
 	p := last.parts[len(last.parts)-1]
-	wal, err := s.archive.lastPiece(ctx, p.piece)
-	if err != nil {
-		return err
-	}
 	from := max(p.start, p.to-p.to%s.segment, p.to-min(p.to, pageSize)) // the slot holds no earlier segment
-	s.overlap = slices.Clone(wal[from-p.start : p.to-p.start])
-	return nil
+	s.overlap, err = s.archive.lastPiece(ctx, p, from)
+	return err
 }
 
 // nextHistory returns the ID for a history that begins now.
@@ -106,9 +103,10 @@ func (c catalog) nextHistory(o origin, system string) string {
 	return fmt.Sprintf(historyName, begun.UnixMilli(), system)
 }
 
-// lastPiece reads the piece with which a history ends. If that is damaged, nothing can continue it.
-func (a archive) lastPiece(ctx context.Context, p piece) ([]byte, error) {
-	log, err := a.getPiece(ctx, p)
+// lastPiece reads the last piece of a history from a position on. If it is damaged, nothing can continue it.
+func (a archive) lastPiece(ctx context.Context, p part, from lsn) ([]byte, error) {
+	p.from = p.start
+	log, err := io.ReadAll(a.readRun(ctx, &run{parts: []part{p}}, from, p.to))
 	if err != nil && (ctx.Err() != nil || api.CodeOf(err) == api.CodeUnavailable) {
 		return nil, cmp.Or(ctx.Err(), err)
 	} else if err != nil {

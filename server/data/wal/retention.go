@@ -98,7 +98,7 @@ func (h *history) expired(kept []*base, lastProved *base, cutoff time.Time) []va
 func (h *history) replaced() []bool {
 	covers := func(big, p *piece) bool {
 		return big.timeline == p.timeline && big.start <= p.start && p.end <= big.end && !big.through.Before(p.through) &&
-			(big.InBucket || !p.InBucket)
+			(big.InBucket || !p.InBucket) && (!big.Evicted || p.Evicted)
 	}
 	all := make([]bool, len(h.pieces))
 	var furthest, first *piece // of those that stay: the one that ends last, and the first one at the present start
@@ -134,7 +134,7 @@ func (h *history) joinable() (lists [][]piece) {
 	}
 	var seen piece // the one that ends last; what it covers has been joined already
 	for _, p := range h.pieces {
-		if p.start == p.end || p.timeline == seen.timeline && p.end <= seen.end {
+		if p.Evicted || p.start == p.end || p.timeline == seen.timeline && p.end <= seen.end {
 			continue
 		}
 		seen = p

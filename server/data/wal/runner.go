@@ -39,12 +39,16 @@ type Config struct {
 // Runner keeps the archives, and reads them.
 type Runner struct {
 	cfg Config
-	// A turn of these is needed to make a base backup, and to prove one.
-	copying, proving term.Turns
+	// A turn of these is needed to make a base backup, to prove one, and to join pieces.
+	copying, proving, joining term.Turns
+	// open is openProcess, except in tests.
+	open func(*api.Process) (target, error)
 
 	mu      sync.Mutex
 	keepers map[api.VolumeID]*keeper
-	readers map[api.VolumeID]int // nothing is removed from an archive while it is read
+	readers map[api.VolumeID]int       // nothing is removed from an archive while it is read
+	lent    map[api.BackupID]time.Time // see lend
+	orphans *sweeper                   // nil unless this server leads
 }
 
 // concurrentMax is how many base backups are made at the same time, and how many are proved.
@@ -52,10 +56,13 @@ const concurrentMax = 2
 
 // New returns a Runner.
 func New(cfg Config) *Runner {
-	return &Runner{
+	r := &Runner{
 		cfg: cfg, copying: term.NewTurns(concurrentMax), proving: term.NewTurns(concurrentMax),
 		keepers: map[api.VolumeID]*keeper{}, readers: map[api.VolumeID]int{},
+		joining: term.NewTurns(1), lent: map[api.BackupID]time.Time{},
 	}
+	r.open = r.openProcess
+	return r
 }
 
 // passEvery is the shortest time between two looks at the state, which may change thousands of times a second.
@@ -68,6 +75,8 @@ func (r *Runner) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	orphans := newSweeper(r)
+	r.setSweeper(orphans)
+	defer r.setSweeper(nil)
 	tasks.Go(func() { orphans.run(ctx) })
 	term.Each(ctx, r.cfg.Store, term.Work[api.VolumeID, *api.VolumeRecord]{
 		Wanted: func(v *state.View) map[api.VolumeID]*api.VolumeRecord {
@@ -77,6 +86,12 @@ func (r *Runner) Run(ctx context.Context) error {
 		Same: state.SameApp, Rest: passEvery, Do: r.keep,
 	})
 	return nil
+}
+
+func (r *Runner) setSweeper(s *sweeper) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.orphans = s
 }
 
 // databases returns those that need a keeper, and tells the keepers what has changed.
@@ -153,8 +168,8 @@ func (r *Runner) isRead(id api.VolumeID) bool {
 	return r.readers[id] > 0
 }
 
-// open returns a process of a resource as a target, with the flags that its server has.
-func (r *Runner) open(p *api.Process) (target, error) {
+// openProcess returns a process of a resource as a target, with the flags that its server has.
+func (r *Runner) openProcess(p *api.Process) (target, error) {
 	v := r.cfg.Store.View()
 	release, known := v.Release(p.Release)
 	spec, described := v.Spec(p.Release, p.Service)

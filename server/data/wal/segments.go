@@ -9,10 +9,10 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"time"
 
 	"slipway/api"
-	"slipway/internal/panics"
 )
 
 // sendWAL puts the WAL that leads from a base backup to a point into a target. It returns where the last record begins
@@ -70,92 +70,25 @@ func lastRecord(in *records, baseEnd lsn, p api.Point) (last lsn, err error) {
 	}
 }
 
-// readAhead is how many pieces are fetched at a time, because they may come from the bucket.
-const readAhead = 4
-
-// runReader reads a part of a run.
-type runReader struct {
-	fetched <-chan chan fetched
-	ended   func() error // says why fetched was closed early
-	rest    []byte
-	err     error
-	// through is that of the last piece that could be read.
-	through time.Time
-}
-
-type fetched struct {
-	wal     []byte
-	through time.Time
-	err     error
-}
-
-// readRun returns a reader of the WAL between two positions. It works until ctx ends.
-func (a archive) readRun(ctx context.Context, r *run, from, to lsn) *runReader {
-	queue := make(chan chan fetched, readAhead)
-	go func() {
-		defer close(queue)
-		defer panics.Recover(ctx)
-		for _, p := range r.parts {
-			if p.to <= from || p.from >= to {
-				continue
-			}
-			result := make(chan fetched, 1)
-			select {
-			case queue <- result:
-			case <-ctx.Done():
-				return
-			}
-			go func() {
-				var wal []byte
-				err := panics.Catch(ctx, func() error {
-					whole, err := a.getPiece(ctx, p.piece)
-					if err == nil {
-						wal = whole[max(p.from, from)-p.start : min(p.to, to)-p.start]
-					}
-					return err
-				})
-				result <- fetched{wal, p.through, err}
-			}()
-		}
-	}()
-	return &runReader{fetched: queue, ended: ctx.Err}
-}
-
-// Read implements io.Reader.
-func (r *runReader) Read(p []byte) (int, error) {
-	for len(r.rest) == 0 && r.err == nil {
-		result, more := <-r.fetched
-		if !more {
-			r.err = cmp.Or(r.ended(), io.EOF)
-			break
-		}
-		f := <-result
-		r.rest, r.err = f.wal, f.err
-		if f.err == nil {
-			r.through = later(r.through, f.through)
-		}
-	}
-	if len(r.rest) == 0 {
-		return 0, r.err
-	}
-	n := copy(p, r.rest)
-	r.rest = r.rest[n:]
-	return n, nil
-}
-
-// segments writes WAL as a tar archive of the files that Postgres reads, without the zeros at their ends.
+// segments writes WAL as a tar archive of the files that Postgres reads. It holds a segment in memory only if a timeline
+// forks in it.
 type segments struct {
 	out      *tar.Writer
 	path     path
-	at, size lsn // of the segment in buf
+	at, size lsn // of the present segment
+	filled   lsn
 	buf      []byte
 }
 
 // Write implements io.Writer.
 func (s *segments) Write(p []byte) (int, error) {
 	for rest := p; len(rest) > 0; {
-		n := min(len(rest), int(s.size)-len(s.buf))
-		if s.buf, rest = append(s.buf, rest[:n]...), rest[n:]; lsn(len(s.buf)) == s.size {
+		n := min(len(rest), int(s.size-s.filled))
+		if err := s.add(rest[:n]); err != nil {
+			return 0, err
+		}
+		rest = rest[n:]
+		if s.filled += lsn(n); s.filled == s.size {
 			if err := s.flush(); err != nil {
 				return 0, err
 			}
@@ -164,39 +97,69 @@ func (s *segments) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// flush writes a segment as Postgres has it: a file for each timeline in it, from its beginning to where that timeline
-// ends. A restore may stop on any of them, and the restored server needs them all to send the segment.
-func (s *segments) flush() error {
+// add takes bytes that fit the present segment.
+func (s *segments) add(p []byte) error {
+	timelines := s.timelines()
+	if len(timelines) > 1 {
+		s.buf = append(slices.Grow(s.buf, int(s.size-s.filled)), p...)
+		return nil
+	}
+	if s.filled == 0 {
+		if err := s.header(s.name(timelines[0]), int64(s.size)); err != nil {
+			return err
+		}
+	}
+	_, err := s.out.Write(p)
+	return err
+}
+
+// timelines returns those that have a part of the present segment.
+func (s *segments) timelines() []uint32 {
 	timelines := []uint32{s.path.timelineAt(s.at)}
 	for _, f := range s.path {
 		if s.at < f.at && f.at < s.at+s.size {
 			timelines = append(timelines, f.timeline)
 		}
 	}
-	for _, timeline := range timelines {
-		end, _ := s.path.end(timeline) // it is on the path
-		name := fmt.Sprintf("%08X%08X%08X", timeline, uint64(s.at>>32), uint64(s.at%(1<<32)/s.size))
-		if err := s.file(name, bytes.TrimRight(s.buf[:min(end-s.at, lsn(len(s.buf)))], "\x00")); err != nil {
-			return err
+	return timelines
+}
+
+func (s *segments) name(timeline uint32) string {
+	return fmt.Sprintf("%08X%08X%08X", timeline, uint64(s.at>>32), uint64(s.at%(1<<32)/s.size))
+}
+
+// flush ends a segment. One with forks is written as Postgres has it: a file for each timeline, from its beginning to
+// where that timeline ends. A restore may stop on any of them, and the restored server needs them all to send it.
+func (s *segments) flush() error {
+	if s.buf != nil {
+		for _, timeline := range s.timelines() {
+			end, _ := s.path.end(timeline) // it is on the path
+			if err := s.file(s.name(timeline), bytes.TrimRight(s.buf[:min(end-s.at, s.size)], "\x00")); err != nil {
+				return err
+			}
 		}
 	}
-	s.at, s.buf = s.at+s.size, s.buf[:0]
+	s.at, s.filled, s.buf = s.at+s.size, 0, nil
 	return nil
 }
 
+func (s *segments) header(name string, size int64) error {
+	return s.out.WriteHeader(&tar.Header{Name: name, Mode: 0o600, Size: size, ModTime: time.Unix(postgresEpoch/1e6, 0)})
+}
+
 func (s *segments) file(name string, content []byte) error {
-	header := tar.Header{Name: name, Mode: 0o600, Size: int64(len(content)), ModTime: time.Unix(postgresEpoch/1e6, 0)}
-	if err := s.out.WriteHeader(&header); err != nil {
+	if err := s.header(name, int64(len(content))); err != nil {
 		return err
 	}
 	_, err := s.out.Write(content)
 	return err
 }
 
-// close writes the last segment, and the history of each timeline.
+// close fills the last segment with zeros, and writes the history of each timeline.
 func (s *segments) close() (err error) {
-	if len(s.buf) > 0 {
-		err = s.flush()
+	zeros := make([]byte, 8*pageSize)
+	for s.filled > 0 && err == nil {
+		_, err = s.Write(zeros[:min(lsn(len(zeros)), s.size-s.filled)])
 	}
 	for i := range s.path {
 		name, text := s.path[:i+1].file()

@@ -90,7 +90,7 @@ func (s *server) shell(ctx context.Context, script string, in io.Reader, out io.
 	cmd := exec.CommandContext(ctx, "sh", "-c", script)
 	cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = s.dir, in, out, &said
 	cmd.Env = []string{"PATH=" + *programs + ":/usr/bin:/bin", "PGHOST=" + s.dir, "PGDATA=" + s.dir + "/data",
-		"POSTGRES_USER=app", "POSTGRES_PASSWORD=" + s.password}
+		"POSTGRES_USER=app", "POSTGRES_DB=postgres", "POSTGRES_PASSWORD=" + s.password}
 	err := cmd.Run()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return &helper.ExitError{Code: exit.ExitCode(), Stderr: said.String()}

@@ -17,9 +17,8 @@ import (
 )
 
 const (
-	// A piece is stored every pieceEvery if there is new WAL, and as soon as there are pieceMax bytes of it.
+	// A piece is stored every pieceEvery if there is new WAL, and as soon as it is full.
 	pieceEvery = 3 * time.Second
-	pieceMax   = 16 << 20
 	// walGather is how long the node lets WAL add up. The buffers of its sockets must hold what is written in that time.
 	walGather = 20 * time.Millisecond
 	// senderTimeout is how long Postgres waits for the leader, also when it shuts down. It asks after half of that.
@@ -44,7 +43,7 @@ type stream struct {
 	forks   path    // those that the vault does not have yet
 	overlap []byte  // the bytes before stored that the server has yet to send
 	stored  horizon // the end of the archive
-	wal     []byte  // what has arrived after that
+	wal     packer  // what has arrived after that
 	through time.Time
 	// next is where the WAL of the server ended some time ago, and nextSince when that was heard; zero if it has arrived.
 	next      horizon
@@ -105,7 +104,7 @@ type message struct {
 func (s *stream) run(ctx context.Context, report func(error)) error {
 	defer close(s.done)
 	defer s.conn.Conn().Close()
-	messages := make(chan message, 16)
+	messages := make(chan message, 4)
 	panics.Go(ctx, func() { s.receive(messages) })
 	tick := time.NewTicker(pieceEvery)
 	defer tick.Stop()
@@ -173,7 +172,7 @@ func (s *stream) receive(to chan<- message) {
 
 // end stores what has arrived, and up to when that was all. It returns the cause, unless that fails.
 func (s *stream) end(ctx context.Context, cause error) error {
-	if len(s.wal) > 0 || s.through.After(s.stored.through) {
+	if s.wal.size > 0 || s.through.After(s.stored.through) {
 		if err := s.store(ctx); err != nil {
 			return err
 		}
@@ -181,7 +180,7 @@ func (s *stream) end(ctx context.Context, cause error) error {
 	return cause
 }
 
-func (s *stream) received() lsn { return s.stored.at + lsn(len(s.wal)) }
+func (s *stream) received() lsn { return s.stored.at + s.wal.size }
 
 // current reports whether the stream follows the WAL that the server writes now.
 func (s *stream) current() bool { return len(s.overlap) == 0 && s.timeline == s.server.path.last() }
@@ -203,7 +202,7 @@ func (s *stream) handle(ctx context.Context, data []byte) error {
 		if err == nil {
 			err = s.accept(x)
 		}
-		if err != nil || len(s.wal) < pieceMax {
+		if err != nil || !s.wal.full() {
 			return err
 		}
 		return s.storeNew(ctx)
@@ -220,7 +219,7 @@ func (s *stream) handle(ctx context.Context, data []byte) error {
 			s.through = later(s.through, s.keepalive)
 		}
 		s.keepalive = k.ServerTime
-		if len(s.wal) == 0 {
+		if s.wal.size == 0 {
 			s.confirm(ctx)
 			return nil
 		}
@@ -241,7 +240,8 @@ func (s *stream) accept(x pglogrepl.XLogData) error {
 	if !bytes.Equal(x.WALData[:n], s.overlap[:n]) {
 		return brokenError{"the database has other WAL than its archive"}
 	}
-	s.overlap, s.wal = s.overlap[n:], append(s.wal, x.WALData[n:]...)
+	s.overlap = s.overlap[n:]
+	s.wal.add(x.WALData[n:])
 	if !s.current() {
 		return nil
 	}
@@ -255,7 +255,7 @@ func (s *stream) accept(x pglogrepl.XLogData) error {
 }
 
 func (s *stream) storeNew(ctx context.Context) error {
-	if len(s.wal) == 0 {
+	if s.wal.size == 0 {
 		return nil
 	}
 	if err := s.store(ctx); err != nil {
@@ -273,13 +273,10 @@ func (s *stream) store(ctx context.Context) error {
 		}
 	}
 	p := piece{timeline: s.timeline, start: s.stored.at, end: s.received(), through: s.through}
-	if err := s.archive.putPiece(ctx, s.history, p, s.wal); err != nil {
+	if err := s.archive.putPacked(ctx, s.history, p, &s.wal); err != nil {
 		return err
 	}
-	s.stored, s.wal = (horizon{p.end, p.through}), s.wal[:0]
-	if p.end-p.start < pieceMax {
-		s.wal = nil // only a busy database keeps its buffer
-	}
+	s.stored, s.wal = (horizon{p.end, p.through}), packer{}
 	return nil
 }
 

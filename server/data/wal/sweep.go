@@ -7,7 +7,6 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
-	"slipway/server/blobs/vault"
 )
 
 const sweepEvery = 6 * time.Hour
@@ -74,17 +73,15 @@ func (s *sweeper) run(ctx context.Context) {
 }
 
 func (s *sweeper) sweep(ctx context.Context) error {
-	files, err := s.cfg.Vault.List(ctx, root)
+	all, err := s.listAll(ctx)
 	if err != nil {
 		return err
 	}
-	known, unknown := databases(s.cfg.Store.View()), map[api.VolumeID][]vault.File{}
-	for _, f := range files {
-		if id := volumeOf(f); !known[id] {
-			unknown[id] = append(unknown[id], f)
+	known := databases(s.cfg.Store.View())
+	for id, files := range all {
+		if known[id] {
+			continue
 		}
-	}
-	for id, files := range unknown {
 		a := archiveOf(s.cfg.Vault, id)
 		s.mu.Lock()
 		gone := s.gone[id]

@@ -7,7 +7,7 @@ own=$(mktemp -d)
 trap 'rm -rf "$own"' EXIT
 echo 'local all all trust' >"$own/hba"
 
-# The zeros at the end of a file were not sent.
+# The zeros at the end of a file may not have been sent.
 for file in pg_wal/????????????????????????; do
 	dd if=/dev/null of="$file" bs=1 seek="$segment" 2>/dev/null
 done

@@ -1,0 +1,205 @@
+package wal
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+	"slipway/server/blobs/vault"
+)
+
+// DiskUse returns the space that the archives take on each server, by app. Those of deleted apps have the kind deleted,
+// and those that the state does not know have no app.
+func (r *Runner) DiskUse(ctx context.Context) ([]api.DiskUse, error) {
+	all, err := r.listAll(ctx)
+	if err != nil {
+		return nil, err
+	}
+	v := r.cfg.Store.View()
+	uses := map[api.DiskUse]api.DiskUse{}
+	add := func(kind api.DiskKind, app api.AppName, id api.VolumeID, reclaimable api.Bytes) {
+		if size := sizeOf(all[id]); size > 0 {
+			key := api.DiskUse{Kind: kind, App: app}
+			sum := uses[key]
+			uses[key] = api.DiskUse{Kind: kind, App: app, Size: sum.Size + size, Reclaimable: sum.Reclaimable + reclaimable}
+		}
+		delete(all, id)
+	}
+	claimed := r.claimed(v)
+	for record := range v.AllVolumes() {
+		add(api.DiskHistory, record.App, record.ID, r.offerOf(record, all[record.ID], claimed).size())
+	}
+	for d := range v.DeletedApps() {
+		for _, record := range d.Volumes {
+			add(api.DiskDeleted, record.App, record.ID, 0)
+		}
+	}
+	for id := range all {
+		add(api.DiskHistory, "", id, 0)
+	}
+	return slices.SortedFunc(maps.Values(uses), func(a, b api.DiskUse) int {
+		return cmp.Or(cmp.Compare(a.App, b.App), cmp.Compare(a.Kind, b.Kind))
+	}), nil
+}
+
+// Trim frees about so much space on each server by giving up the oldest history of an app's databases. What the bucket
+// has stays there, and can still be restored. If that frees too little, Trim asks for new base backups, and a later call
+// can remove the log before them. Only the leader can trim.
+func (r *Runner) Trim(ctx context.Context, app api.AppName, bytes api.Bytes) (freed api.Bytes, err error) {
+	all, err := r.listAll(ctx)
+	if err != nil {
+		return 0, err
+	}
+	v := r.cfg.Store.View()
+	claimed := r.claimed(v)
+	var offers []offer
+	var spare []stretch
+	for _, record := range v.Volumes(app) {
+		if o := r.offerOf(record, all[record.ID], claimed); o.size() > 0 {
+			offers, spare = append(offers, o), append(spare, o.spare...)
+		}
+	}
+	files := oldest(spare, bytes)
+	if err := r.cfg.Vault.Evict(ctx, namesOf(files)...); err != nil {
+		return 0, fmt.Errorf("shorten the history of %s: %w", app, err)
+	}
+	freed = sizeOf(files)
+	missing := bytes - freed
+	for _, o := range offers {
+		if o.keeper == nil {
+			continue // it records the new window when it starts
+		}
+		o.keeper.note(ctx, "")
+		if missing > 0 && o.gain > 0 {
+			missing -= o.gain
+			o.keeper.with(func() { o.keeper.unwanted = o.renewable })
+			o.keeper.wakeChores.send()
+		}
+	}
+	return freed, nil
+}
+
+// SweepNow removes the archives of purged apps, and those that are turned off, without the usual delay. It leaves what
+// is being restored. Only the leader can sweep.
+func (r *Runner) SweepNow(ctx context.Context) error {
+	r.mu.Lock()
+	orphans := r.orphans
+	r.mu.Unlock()
+	if orphans == nil {
+		return api.Errorf(api.CodeNotLeader, "only the leader of the rack removes archives")
+	}
+	all, err := r.listAll(ctx)
+	if err != nil {
+		return err
+	}
+	v := r.cfg.Store.View()
+	claimed := r.claimed(v)
+	for record := range v.AllVolumes() {
+		if w := wishOf(v, record); !w.deployed || w.days > 0 || r.isRead(record.ID) {
+			continue
+		}
+		a := archiveOf(r.cfg.Vault, record.ID)
+		reaches := parseCatalog(a.folder, all[record.ID]).reaches()
+		if slices.ContainsFunc(reaches, func(r reach) bool { return claimed[r.base.id] }) {
+			continue
+		}
+		if err := a.remove(ctx, all[record.ID]); err != nil {
+			return err
+		}
+		if k := r.keeper(record.ID); k != nil {
+			k.note(ctx, "")
+		}
+	}
+	orphans.look(r.cfg.Store.View())
+	return orphans.sweep(ctx)
+}
+
+// listAll returns the files of all archives.
+func (r *Runner) listAll(ctx context.Context) (map[api.VolumeID][]vault.File, error) {
+	files, err := r.cfg.Vault.List(ctx, root)
+	if err != nil {
+		return nil, fmt.Errorf("list the archives: %w", err)
+	}
+	all := map[api.VolumeID][]vault.File{}
+	for _, f := range files {
+		id := volumeOf(f)
+		all[id] = append(all[id], f)
+	}
+	return all, nil
+}
+
+// offer is the space that one archive can give up: spare at once, and gain when renewable has a proved successor.
+type offer struct {
+	keeper    *keeper // may be nil
+	spare     []stretch
+	renewable api.BackupID
+	gain      api.Bytes
+}
+
+func (o offer) size() api.Bytes {
+	size := o.gain
+	for _, s := range o.spare {
+		size += sizeOf(s.files)
+	}
+	return size
+}
+
+func (r *Runner) offerOf(record *api.VolumeRecord, files []vault.File, claimed map[api.BackupID]bool) offer {
+	if r.cfg.Store.View().Format() < state.FormatV05 || r.isRead(record.ID) { // older servers cannot evict
+		return offer{}
+	}
+	a, known := archiveOf(r.cfg.Vault, record.ID), cmp.Or(record.Archive, &api.Archive{})
+	c := parseCatalog(a.folder, readable(files))
+	cl := claims{bases: claimed, replaced: known.Replaced, now: r.cfg.Now()}
+	o := offer{keeper: r.keeper(record.ID), spare: c.spare(cl)}
+	if o.keeper == nil || known.BaseFailed != nil {
+		return o
+	}
+	if s := o.keeper.live(); s != nil {
+		room, _ := a.room() // without room there is no gain
+		o.renewable, o.gain = c.renewable(s.about().history, cl, room)
+	}
+	return o
+}
+
+// How long a point that was handed out is kept: until the state has its restore, or until a rehearsal has a process.
+const untilRecorded, untilLoaded = time.Minute, 30 * time.Minute
+
+// lend keeps a base backup and its log from being trimmed for a while.
+func (r *Runner) lend(id api.BackupID, d time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.lent[id] = later(r.lent[id], r.cfg.Now().Add(d))
+}
+
+// claimed returns the base backups from which restores, clones and rehearsals are about to read.
+func (r *Runner) claimed(v *state.View) map[api.BackupID]bool {
+	all := map[api.BackupID]bool{}
+	for record := range v.Restores() {
+		if p := record.Restore.Point; p != nil {
+			all[p.Base] = true
+		}
+	}
+	for clone := range v.Clones() {
+		if !clone.Ended.IsZero() {
+			continue
+		}
+		for b := range v.AllBackups() {
+			if b.Point != nil && b.Set != nil && b.Set.ID == clone.Backup {
+				all[b.Point.Base] = true
+			}
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.DeleteFunc(r.lent, func(_ api.BackupID, until time.Time) bool { return r.cfg.Now().After(until) })
+	for id := range r.lent {
+		all[id] = true
+	}
+	return all
+}
