@@ -351,3 +351,13 @@ func TestAClockThatWasSetBackEndsTheHistory(t *testing.T) {
 	a.base(next)
 	a.has(a.latest(), "1 2")
 }
+
+// TestFrequentQuestionsDoNotEndAnIdleStream: such as those of a script that polls the window.
+func TestFrequentQuestionsDoNotEndAnIdleStream(t *testing.T) {
+	need.Long(t)
+	a, _, f := begun(t)
+	for range 2 * silenceMax / pieceEvery {
+		time.Sleep(pieceEvery) // Postgres times its keepalives by the real clock
+		a.check(f.catchUp(t.Context()))
+	}
+}

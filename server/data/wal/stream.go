@@ -298,6 +298,7 @@ func (s *stream) meetGoals(ctx context.Context) error {
 			s.through = later(s.through, g.through)
 		}
 	}
+	news := s.wal.size > 0
 	if err := s.store(ctx); err != nil {
 		return err
 	}
@@ -307,7 +308,9 @@ func (s *stream) meetGoals(ctx context.Context) error {
 		}
 		return arrived(g)
 	})
-	s.confirm(ctx)
+	if news { // an idle server that keeps hearing from the leader sends no keepalives, and would seem dead
+		s.confirm(ctx)
+	}
 	return nil
 }
 
