@@ -55,7 +55,8 @@ func (a archive) room() (api.Bytes, error) {
 	free, err := a.vault.Free()
 	if err == nil && free < packedMax {
 		err = api.Errorf(api.CodeExhausted,
-			"the leader's disk is nearly full, and the rest is reserved for live data; free space there")
+			"the leader's disk is nearly full, and the rest is reserved for live data; free space there, "+
+				"see: slipway rack disk")
 	}
 	return free, err
 }

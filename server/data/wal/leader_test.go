@@ -44,7 +44,6 @@ func newLeader(t *testing.T, history int) *leader {
 		Store: l.store, Vault: l.vault, Rand: rand.Uint64, Now: func() time.Time { return l.now }, Trial: l.trial,
 		Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
 	})
-	r.setSweeper(newSweeper(r))
 	l.chores = &chores{keeper: r.addKeeper(l.record())}
 	return l
 }
@@ -73,7 +72,9 @@ func (l *leader) trial(
 // keep follows a database until it has a proved base backup.
 func (l *leader) keep(db *server) {
 	l.t.Helper()
-	l.chores.stream, l.now = l.follow(db).stream, time.Now()
+	f := l.follow(db)
+	l.t.Cleanup(func() { l.t.Log("the stream has ended:", f.cut()) })
+	l.chores.stream, l.now = f.stream, time.Now()
 	l.after(0)
 	l.after(time.Hour)
 	if b := l.record().Archive.Base; b == nil || b.Status != api.BackupProved {

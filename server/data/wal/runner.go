@@ -48,7 +48,6 @@ type Runner struct {
 	keepers map[api.VolumeID]*keeper
 	readers map[api.VolumeID]int       // nothing is removed from an archive while it is read
 	lent    map[api.BackupID]time.Time // see lend
-	orphans *sweeper                   // nil unless this server leads
 }
 
 // concurrentMax is how many base backups are made at the same time, and how many are proved.
@@ -75,8 +74,6 @@ func (r *Runner) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	orphans := newSweeper(r)
-	r.setSweeper(orphans)
-	defer r.setSweeper(nil)
 	tasks.Go(func() { orphans.run(ctx) })
 	term.Each(ctx, r.cfg.Store, term.Work[api.VolumeID, *api.VolumeRecord]{
 		Wanted: func(v *state.View) map[api.VolumeID]*api.VolumeRecord {
@@ -86,12 +83,6 @@ func (r *Runner) Run(ctx context.Context) error {
 		Same: state.SameApp, Rest: passEvery, Do: r.keep,
 	})
 	return nil
-}
-
-func (r *Runner) setSweeper(s *sweeper) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.orphans = s
 }
 
 // databases returns those that need a keeper, and tells the keepers what has changed.

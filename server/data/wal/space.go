@@ -84,39 +84,34 @@ func (r *Runner) Trim(ctx context.Context, app api.AppName, bytes api.Bytes) (fr
 	return freed, nil
 }
 
-// SweepNow removes the archives of purged apps, and those that are turned off, without the usual delay. It leaves what
-// is being restored. Only the leader can sweep.
+// SweepNow removes the archives that are turned off, and those that the state does not know, without the usual delay.
+// An admin must have agreed to that. It leaves what is being restored. Only the leader can sweep.
 func (r *Runner) SweepNow(ctx context.Context) error {
-	r.mu.Lock()
-	orphans := r.orphans
-	r.mu.Unlock()
-	if orphans == nil {
-		return api.Errorf(api.CodeNotLeader, "only the leader of the rack removes archives")
-	}
 	all, err := r.listAll(ctx)
 	if err != nil {
 		return err
 	}
 	v := r.cfg.Store.View()
-	claimed := r.claimed(v)
+	claimed, wanted := r.claimed(v), databases(v)
 	for record := range v.AllVolumes() {
-		if w := wishOf(v, record); !w.deployed || w.days > 0 || r.isRead(record.ID) {
+		if w := wishOf(v, record); w.deployed && w.days == 0 {
+			delete(wanted, record.ID)
+		}
+	}
+	isClaimed := func(r reach) bool { return claimed[r.base.id] }
+	for id, files := range all {
+		a := archiveOf(r.cfg.Vault, id)
+		if wanted[id] || r.isRead(id) || slices.ContainsFunc(parseCatalog(a.folder, files).reaches(), isClaimed) {
 			continue
 		}
-		a := archiveOf(r.cfg.Vault, record.ID)
-		reaches := parseCatalog(a.folder, all[record.ID]).reaches()
-		if slices.ContainsFunc(reaches, func(r reach) bool { return claimed[r.base.id] }) {
-			continue
-		}
-		if err := a.remove(ctx, all[record.ID]); err != nil {
+		if err := a.remove(ctx, files); err != nil {
 			return err
 		}
-		if k := r.keeper(record.ID); k != nil {
+		if k := r.keeper(id); k != nil {
 			k.note(ctx, "")
 		}
 	}
-	orphans.look(r.cfg.Store.View())
-	return orphans.sweep(ctx)
+	return nil
 }
 
 // listAll returns the files of all archives.

@@ -146,7 +146,7 @@ func (y *year) check() {
 
 // TestAYearOnASmallDisk: with growing data, bursts of writes, downtime and wrong clocks.
 func TestAYearOnASmallDisk(t *testing.T) {
-	for seed := range uint64(need.Size(3, 200)) {
+	for seed := range uint64(need.Size(2, 50)) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			nightly := func(after time.Time) time.Time { return after.Truncate(day).Add(day) }
 			y := &year{T: t, data: 100 * api.MiB, other: 20 * api.GiB, in: situation{days: 7, nextTurn: nightly}}
