@@ -9,6 +9,8 @@ part handshakes SLIPWAY_BENCH_HANDSHAKES ./e2e/rack TestBenchHandshakes
 part data SLIPWAY_BENCH_DATA ./e2e/rack TestBenchData
 part bucket SLIPWAY_BENCH_BUCKET ./e2e/rack TestBenchBucket
 part point SLIPWAY_BENCH_POINT ./e2e/rack TestBenchPoint
+part week SLIPWAY_BENCH_WEEK ./server/data/wal TestBenchWeek
+part backupmemory SLIPWAY_BENCH_BACKUP_MEMORY ./e2e/rack TestBenchBackupMemory
 part clone SLIPWAY_BENCH_CLONE ./e2e/rack TestBenchClone
 part volumes SLIPWAY_BENCH_VOLUMES ./e2e/cluster TestBenchVolumes
 part image SLIPWAY_BENCH_IMAGE ./e2e/cluster TestBenchImage
