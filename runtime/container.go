@@ -37,6 +37,8 @@ type Container struct {
 	ExitCode int
 	ExitedAt time.Time
 	OOM      bool
+	// NodeOOM is set instead of OOM if it was killed because the node ran out of memory.
+	NodeOOM bool
 	// PeakMemory is the highest memory usage so far, 0 if it is not known.
 	PeakMemory api.Bytes
 }
@@ -49,8 +51,7 @@ const (
 	// EventExit: the main process ended. It is sent at least once for each exit while there is a subscription, and may
 	// be repeated.
 	EventExit EventKind = "exit"
-	// EventOOM: the kernel killed a process of the container because of its memory limit. The main process may still
-	// run.
+	// EventOOM: the kernel killed a process of the container for lack of memory. The main process may still run.
 	EventOOM EventKind = "oom"
 	// EventGap: events may have been missed; call List.
 	EventGap EventKind = "gap"
@@ -61,6 +62,8 @@ type Event struct {
 	Kind EventKind
 	ID   api.ProcessID // empty for EventGap
 	At   time.Time
+	// NodeOOM means that the memory of the node ran out, not that of the container. OOM is false then.
+	NodeOOM bool
 	// The other fields are set for EventExit.
 	ExitCode   int
 	OOM        bool
@@ -103,6 +106,8 @@ type Spec struct {
 	// Withheld are the devices of the host that are for other processes. CDI must not add them.
 	Withheld []string
 	Limits   Limits
+	// OOMScore is the oom_score_adj of its processes; 0 is the constant OOMScore.
+	OOMScore int
 	// Ulimits win over Limits.Files. Sysctls are settings of the container's own namespaces; the caller decides which.
 	Ulimits []api.Ulimit
 	Sysctls map[string]string
@@ -176,11 +181,6 @@ type File struct {
 // FilesDefault is the default limit of open files per process. It is not higher because some programs close every
 // possible file descriptor when they start, which would take long.
 const FilesDefault = 65536
-
-// OOMScore is the oom_score_adj of every process in a container, in thousandths of the node's memory. If the node
-// itself runs out of memory, the kernel kills containers before the node's own programs (0), the agent (-900) and
-// containerd (-999), whose score they would otherwise inherit. Of the containers, it kills the one that uses most.
-const OOMScore = 100
 
 // Limits are the resource limits of a container. Unless noted, zero is no limit.
 type Limits struct {

@@ -305,7 +305,7 @@ func (e *Engine) describe(ct containers.Container, p *task.Process) runtime.Cont
 		c.State = runtime.ContainerCreated
 	case task.Status_STOPPED:
 		c.State, c.ExitCode, c.ExitedAt = runtime.ContainerExited, int(p.ExitStatus), p.ExitedAt.AsTime()
-		c.OOM = e.wasOOM(c.ID, c.ExitCode)
+		c.OOM, c.NodeOOM = e.wasOOM(c.ID, c.ExitCode)
 	default:
 		c.State, c.Pid = runtime.ContainerRunning, int(p.Pid)
 	}

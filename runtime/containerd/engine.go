@@ -66,7 +66,7 @@ type Engine struct {
 
 	mu       sync.Mutex
 	attached map[api.ProcessID]*attachment
-	ooms     map[api.ProcessID]bool // OOM events seen, until Remove
+	ooms     map[api.ProcessID]oomRecord
 	taskless map[api.ProcessID]bool // EndOutput deleted the task, until Remove
 }
 
@@ -96,7 +96,7 @@ func New(ctx context.Context, cfg Config) (*Engine, error) {
 	if err != nil {
 		return nil, api.Errorf(api.CodeUnavailable, "reach containerd at %s: %w", cfg.Socket, err)
 	}
-	e := &Engine{cfg: cfg, client: c, attached: map[api.ProcessID]*attachment{}, ooms: map[api.ProcessID]bool{},
+	e := &Engine{cfg: cfg, client: c, attached: map[api.ProcessID]*attachment{}, ooms: map[api.ProcessID]oomRecord{},
 		taskless: map[api.ProcessID]bool{}, creating: newTurns(), deadlines: limits}
 	if _, err := c.Version(ctx); err != nil {
 		c.Close()

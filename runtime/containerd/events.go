@@ -167,19 +167,19 @@ func (e *Engine) translate(env *events.Envelope) (runtime.Event, bool) {
 	switch v := payload.(type) {
 	case *apievents.TaskOOM:
 		id := api.ProcessID(v.ContainerID)
-		e.mu.Lock()
-		e.ooms[id] = true
-		e.mu.Unlock()
-		return runtime.Event{Kind: runtime.EventOOM, ID: id, At: env.Timestamp}, true
+		var cause oomCause
+		e.updateOOM(id, func(r *oomRecord) { cause = r.notified(e.cgroup(id)) })
+		return runtime.Event{Kind: runtime.EventOOM, ID: id, At: env.Timestamp, NodeOOM: cause == nodeOOM}, cause != noOOM
 	case *apievents.TaskExit:
 		if v.ID != v.ContainerID {
 			return runtime.Event{}, false // of an exec, not the main process
 		}
 		id := api.ProcessID(v.ContainerID)
 		e.drain(id)
+		limit, node := e.wasOOM(id, int(v.ExitStatus))
 		return runtime.Event{
 			Kind: runtime.EventExit, ID: id, At: v.ExitedAt.AsTime(), ExitCode: int(v.ExitStatus),
-			OOM: e.wasOOM(id, int(v.ExitStatus)), PeakMemory: e.cgroup(id).peak(),
+			OOM: limit, NodeOOM: node, PeakMemory: e.cgroup(id).peak(),
 		}, true
 	}
 	return runtime.Event{}, false

@@ -180,7 +180,7 @@ func (e *Engine) follow(
 	if err := proc.Start(starting); err != nil {
 		return 0, startError(id, err)
 	}
-	e.cgroup(id).scoreExec(int(proc.Pid()))
+	e.scoreExec(id, int(proc.Pid()))
 	running, stop := x.Context(ctx)
 	defer stop()
 	go resize(running, proc, x.Streams.Resize)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,7 +14,6 @@ import (
 
 	"slipway/api"
 	"slipway/internal/userns"
-	"slipway/runtime"
 )
 
 // crunMinor is the oldest crun 1.x that has passed the test suite. 1.8 has not: it cannot run hooks of CDI, and orphans
@@ -81,28 +79,4 @@ func withRuntime(program string, ids userns.Range) client.NewContainerOpts {
 	}
 	return client.WithRuntime(defaults.DefaultRuntime,
 		&options.Options{BinaryName: program, IoUid: uint32(ids), IoGid: uint32(ids), NoNewKeyring: ids != 0})
-}
-
-// scoreExec gives the processes of an exec the OOM score of the container. crun leaves them that of the shim, which
-// protects them: the kernel would kill the main process for their memory. Errors mean that a process has ended.
-func (g cgroup) scoreExec(leader int) {
-	want := []byte(fmt.Sprintln(runtime.OOMScore))
-	set := func(pid int) bool {
-		f, err := os.OpenFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid), os.O_RDWR, 0)
-		if err != nil {
-			return false
-		}
-		defer f.Close()
-		now, _ := io.ReadAll(f)
-		if member, _ := g.holds(pid); !member || bytes.Equal(now, want) { // with the file open: the PID may be reused
-			return false
-		}
-		_, _ = f.Write(want)
-		return true
-	}
-	if set(leader) {
-		for _, r := range g.family(leader) {
-			set(r.pid)
-		}
-	}
 }

@@ -44,6 +44,7 @@ func (e *Engine) Exited(ctx context.Context, id api.ProcessID) (runtime.Event, b
 		return runtime.Event{}, false
 	}
 	code := int(p.ExitStatus)
+	limit, node := e.wasOOM(id, code)
 	return runtime.Event{Kind: runtime.EventExit, ID: id, At: p.ExitedAt.AsTime(), ExitCode: code,
-		OOM: e.wasOOM(id, code), PeakMemory: e.cgroup(id).peak()}, true
+		OOM: limit, NodeOOM: node, PeakMemory: e.cgroup(id).peak()}, true
 }

@@ -55,7 +55,7 @@ func (e *Engine) options(s *runtime.Spec, image description) ([]oci.SpecOpts, er
 		c.Args = append([]string{initPath, "--"}, c.Args...)
 	}
 	opts := []oci.SpecOpts{
-		image.files.inspect(c.WorkDir, c.User), oci.WithoutRunMount, ownOOMScore,
+		image.files.inspect(c.WorkDir, c.User), oci.WithoutRunMount, e.ownOOMScore(s),
 		oci.WithEnv(c.Env), oci.WithProcessArgs(c.Args...), oci.WithProcessCwd(c.WorkDir), terminal(s),
 		oci.WithCgroup("/" + e.cfg.Cgroup + "/" + string(s.ID)),
 		oci.WithCapabilities(capabilitiesOf(s)), limits(s.Limits), network(&s.Network), ownCgroups(isUnified(cgroupRoot)),
@@ -93,9 +93,12 @@ func nativeCalls(_ context.Context, _ oci.Client, _ *containers.Container, o *oc
 
 // ownOOMScore sets the OOM score, because a process would otherwise inherit that of the daemon, which packages
 // protect.
-func ownOOMScore(_ context.Context, _ oci.Client, _ *containers.Container, o *oci.Spec) error {
-	o.Process.OOMScoreAdj = new(runtime.OOMScore)
-	return nil
+func (e *Engine) ownOOMScore(s *runtime.Spec) oci.SpecOpts {
+	return func(_ context.Context, _ oci.Client, _ *containers.Container, o *oci.Spec) error {
+		e.updateOOM(s.ID, func(r *oomRecord) { r.score = s.OOMScore })
+		o.Process.OOMScoreAdj = new(cmp.Or(s.OOMScore, runtime.OOMScore))
+		return nil
+	}
 }
 
 // terminal allocates a terminal if the spec requests one.

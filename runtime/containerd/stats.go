@@ -112,7 +112,7 @@ func (g cgroup) peak() api.Bytes {
 	return api.Bytes(max(n, g.usage()))
 }
 
-// oomKills counts the processes that the kernel killed because of the memory limit.
+// oomKills counts the processes that the kernel killed for lack of memory, in the cgroup or on the node.
 func (g cgroup) oomKills() int {
 	if g.unified {
 		return int(field(g.text("", "memory.events"), "oom_kill"))
@@ -145,15 +145,6 @@ func (g cgroup) stats() runtime.Stats {
 	}
 	s.Memory = api.Bytes(max(0, g.usage()-field(g.text("memory", "memory.stat"), cache)))
 	return s
-}
-
-// wasOOM reports whether a main process ended because of an OOM kill. If its exit code is 0, the kernel killed another
-// process.
-func (e *Engine) wasOOM(id api.ProcessID, code int) bool {
-	e.mu.Lock()
-	seen := e.ooms[id]
-	e.mu.Unlock()
-	return code != 0 && (seen || e.cgroup(id).oomKills() > 0)
 }
 
 // Stats returns the resource usage of a container. All of it comes from files of the kernel: agents ask for every
