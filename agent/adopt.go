@@ -100,7 +100,8 @@ func adopted(r record, there map[api.ProcessID]runtime.Container, now time.Time)
 			c.ExitedAt = now
 		}
 		l.Container, l.Task = true, true
-		l.Exit = &Exit{Code: c.ExitCode, At: c.ExitedAt, OOM: c.OOM, Lost: c.State == runtime.ContainerLost}
+		l.Exit = &Exit{Code: c.ExitCode, At: c.ExitedAt, OOM: c.OOM, NodeOOM: c.NodeOOM,
+			Lost: c.State == runtime.ContainerLost}
 		l.Status.PeakMemory = max(l.Status.PeakMemory, c.PeakMemory)
 	}
 	return l

@@ -135,6 +135,7 @@ type Agent struct {
 	metrics *metrics
 
 	conditions conditions
+	ranOut     chan struct{} // capacity 1: a process was killed because the node ran out of memory
 	writes     diskWrites
 	space      spaceKeeper
 	survey     atomic.Pointer[diskSurvey]
@@ -236,6 +237,7 @@ func New(cfg Config) (*Agent, error) {
 	a.space.unstarted = make(chan struct{}, 1)
 	a.pins = newImagePins(cfg.Now)
 	a.leases = newLeaseKeeper(cfg)
+	a.ranOut = make(chan struct{}, 1)
 	a.revived = map[string]bool{}
 	a.meter = newMeter(cfg.Runtime, a.running)
 	a.meter.callers = a.callersOf

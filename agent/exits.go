@@ -11,26 +11,35 @@ import (
 // follow passes container exits to their supervisors.
 func (a *Agent) follow(ctx context.Context, events <-chan runtime.Event) {
 	for e := range events {
+		if e.NodeOOM {
+			keepNewest(a.ranOut, struct{}{})
+		}
 		switch e.Kind {
 		case runtime.EventExit:
-			a.exited(e.ID, Exit{Code: e.ExitCode, At: e.At, OOM: e.OOM, PeakMemory: e.PeakMemory})
+			a.exited(e.ID, Exit{Code: e.ExitCode, At: e.At, OOM: e.OOM, NodeOOM: e.NodeOOM, PeakMemory: e.PeakMemory})
 		case runtime.EventOOM:
-			a.partKilled(e.ID, e.At)
+			a.partKilled(e.ID, partKill{at: e.At, nodeOOM: e.NodeOOM})
 		case runtime.EventGap:
 			a.findMissedExits(ctx)
 		}
 	}
 }
 
+// partKill is an OOM kill in a container that may run on.
+type partKill struct {
+	at      time.Time
+	nodeOOM bool // as in Exit
+}
+
 // partKilled tells the supervisor of a process that the kernel has killed something in it. If that was the main
 // process, its exit comes first, and says it all.
-func (a *Agent) partKilled(id api.ProcessID, at time.Time) {
+func (a *Agent) partKilled(id api.ProcessID, kill partKill) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if s := a.supervisors[id]; s != nil {
 		time.AfterFunc(exitFollows, func() {
 			select {
-			case s.kills <- at:
+			case s.kills <- kill:
 			default: // it has not taken the one before
 			}
 		})
@@ -73,7 +82,7 @@ func (a *Agent) findMissedExits(ctx context.Context) {
 				at = a.now()
 			}
 			a.exited(c.ID, Exit{Code: c.ExitCode, At: at, OOM: c.OOM, Lost: c.State == runtime.ContainerLost,
-				PeakMemory: c.PeakMemory})
+				NodeOOM: c.NodeOOM, PeakMemory: c.PeakMemory})
 		}
 	}
 }
@@ -83,7 +92,7 @@ func (a *Agent) pollExits(ctx context.Context) {
 	for ctx.Err() == nil {
 		for id := range a.known() {
 			if e, ended := a.cfg.Runtime.Exited(ctx, id); ended {
-				a.exited(id, Exit{Code: e.ExitCode, At: e.At, OOM: e.OOM, PeakMemory: e.PeakMemory})
+				a.exited(id, Exit{Code: e.ExitCode, At: e.At, OOM: e.OOM, NodeOOM: e.NodeOOM, PeakMemory: e.PeakMemory})
 			}
 		}
 		select {

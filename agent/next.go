@@ -109,6 +109,8 @@ type Exit struct {
 	Code int       `json:"code"`
 	At   time.Time `json:"at"`
 	OOM  bool      `json:"oom,omitempty"`
+	// NodeOOM: it was killed because the node ran out of memory. OOM is only for its own limit.
+	NodeOOM bool `json:"node_oom,omitempty"`
 	// Lost: the engine no longer knows the process, and the code is assumed.
 	Lost bool `json:"lost,omitempty"`
 	// PeakMemory is the most memory that the process used; 0 if unknown.
@@ -204,6 +206,9 @@ func memoryKey(want *api.Assignment) string {
 	return "scale.memory"
 }
 
+// nodeRanOut explains a kill for which the limit of the process is not to blame.
+const nodeRanOut = "its node ran out of memory (slipway status shows what uses it)"
+
 // exited turns the end of the main process into a status.
 func exited(want *api.Assignment, l Local) Local {
 	s := &l.Status
@@ -213,6 +218,9 @@ func exited(want *api.Assignment, l Local) Local {
 		s.Health = api.HealthUnknown
 	}
 	switch {
+	case l.Exit.NodeOOM && l.TermAt.IsZero():
+		s.State = api.StateFailed // so a task is interrupted, and keeps its try
+		s.Message = "killed because " + nodeRanOut
 	case l.Exit.OOM:
 		s.Message = fmt.Sprintf("killed for memory: the limit is %s, it used up to %s; raise %s",
 			memoryLimit(want), s.PeakMemory, memoryKey(want))

@@ -68,6 +68,8 @@ type Options struct {
 	// NamesFile is the file of a dns.Secondary, which answers DNS queries while no agent runs; "" for none.
 	NamesFile  string
 	Privileged bool
+	// BesideServer means that a server runs on the same machine.
+	BesideServer bool
 	// UserNamespaces means that Runtime can give containers one.
 	UserNamespaces bool
 	// LinkLocal are the link-local addresses that processes may reach, in the format of network.ParseLinkLocal.
@@ -213,6 +215,7 @@ func OpenNode(ctx context.Context, o Options) (*Node, error) {
 	n.record = func(ctx context.Context) { n.history.Record(ctx, machine.Name, o.Record) }
 	o.Build.Deny = append(o.Build.Deny, n.network.Cluster())
 	o.Build.Logger = o.Log
+	o.Build.Idle = build.IdleOn(machine.Capacity.Memory)
 	if n.builder, err = build.New(o.Build); err != nil {
 		return nil, err
 	}
@@ -244,6 +247,9 @@ func OpenNode(ctx context.Context, o Options) (*Node, error) {
 // subnet, before it has an Agent, and a rack with encryption or closed apps refuses it without its format.
 func (o *Options) describeMachine(ctx context.Context) (machine api.Node, err error) {
 	if machine, err = fingerprint.Node(ctx, o.Dir); err != nil {
+		return machine, err
+	}
+	if err := o.reserveForServer(&machine); err != nil {
 		return machine, err
 	}
 	machine.ID, machine.Addr, machine.Version = o.ID, o.Addr, o.Version
@@ -302,6 +308,10 @@ func (n *Node) Run(outer context.Context) error {
 	group.Go(func() error { n.avoidInNames(ctx); return nil })
 	group.Go(func() error { n.reportNetwork(ctx); return nil })
 	group.Go(func() error { n.firewall.Run(ctx); return nil })
+	group.Go(func() error {
+		n.guardMemory(ctx)
+		return nil
+	})
 	for _, p := range n.probes() {
 		group.Go(func() error { n.agent.watchPart(ctx, p); return nil })
 	}

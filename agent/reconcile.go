@@ -16,7 +16,7 @@ func (a *Agent) spawn(ctx context.Context, as api.Assignment, l Local) {
 		id: as.Process, engine: a.engine, observe: a.cfg.Observer, build: a.cfg.Builder, strays: a.strays,
 		save: a.store.save, report: a.report, recordAction: a.metrics.recordAction, log: a.log, now: a.now,
 		updates: make(chan assignmentUpdate, 1), exits: make(chan Exit, 1), stopReasons: make(chan string, 1),
-		kills: make(chan time.Time, 1), addresses: make(chan string, 1), renewed: make(chan struct{}, 1),
+		kills: make(chan partKill, 1), addresses: make(chan string, 1), renewed: make(chan struct{}, 1),
 		leases: a.leases, ask: a.reports.ask, revived: a.noteRevived, atFault: a.nodeAtFault, halting: &a.halting,
 	}
 	a.mu.Lock()

@@ -103,9 +103,9 @@ type supervisor struct {
 	updates     chan assignmentUpdate // newest assignment; capacity 1, older ones are replaced
 	exits       chan Exit             // from the engine; capacity 1, a process ends once
 	stopReasons chan string
-	kills       chan time.Time // when the kernel killed a part of the process; capacity 1
-	addresses   chan string    // that of its network, before it has a container; capacity 1
-	renewed     chan struct{}  // its lease may have changed; capacity 1
+	kills       chan partKill // capacity 1
+	addresses   chan string   // that of its network, before it has a container; capacity 1
+	renewed     chan struct{} // its lease may have changed; capacity 1
 }
 
 // assignmentUpdate is the assignment of the process in the newest set.
@@ -206,8 +206,8 @@ func (f *loopState) await(ctx context.Context, wake <-chan time.Time) {
 		f.local.Evicted, f.local.StopReason = true, cmp.Or(f.local.StopReason, reason)
 	case addr := <-f.addresses:
 		f.announce(addr)
-	case at := <-f.kills:
-		f.recordKill(at)
+	case kill := <-f.kills:
+		f.recordKill(kill)
 	case found := <-f.healthUpdates:
 		f.recordHealth(ctx, found)
 	case ev := <-f.evidence:

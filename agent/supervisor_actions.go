@@ -31,7 +31,7 @@ func (s *supervisor) do(ctx context.Context, act Action, a *api.Assignment, l Lo
 	case ActPrepare:
 		var end runtime.Container
 		end, r.why, r.err = s.engine.Prepare(ctx, a)
-		r.exit = Exit{Code: end.ExitCode, At: s.now(), OOM: end.OOM, PeakMemory: end.PeakMemory}
+		r.exit = Exit{Code: end.ExitCode, At: s.now(), OOM: end.OOM, NodeOOM: end.NodeOOM, PeakMemory: end.PeakMemory}
 	case ActStart:
 		r.err = s.engine.Start(ctx, s.id)
 	case ActPostStart:
@@ -198,12 +198,16 @@ func exitedContainer(a *api.Assignment, l Local) *api.Assignment {
 }
 
 // recordKill notes that the kernel has killed a part of a process that runs on. It says so until the process ends.
-func (f *loopState) recordKill(at time.Time) {
+func (f *loopState) recordKill(kill partKill) {
 	a, l := f.want, &f.local
 	if l.Exit != nil || l.Status.State != api.StateRunning {
 		return
 	}
-	killed := fmt.Sprintf("%s, last at %s UTC: raise %s", api.PartKilled, at.UTC().Format(time.DateTime), memoryKey(a))
+	advice := "raise " + memoryKey(a)
+	if kill.nodeOOM {
+		advice = nodeRanOut
+	}
+	killed := fmt.Sprintf("%s, last at %s UTC: %s", api.PartKilled, kill.at.UTC().Format(time.DateTime), advice)
 	health := strings.TrimPrefix(strings.TrimPrefix(l.Status.Message, l.Status.Killed()), "; ")
 	l.Status.Message = strings.TrimSuffix(killed+"; "+health, "; ")
 	l.Status.Kills = max(1, l.Status.Kills+1) // it may overflow

@@ -161,7 +161,7 @@ func withSupervisorFrom(t *testing.T, l *stubEngine, known Local, test func(s *s
 				last = st
 			},
 			updates: make(chan assignmentUpdate, 1), exits: make(chan Exit, 1), stopReasons: make(chan string, 1),
-			kills: make(chan time.Time, 1),
+			kills: make(chan partKill, 1),
 		}
 		if l.configure != nil {
 			l.configure(s)
@@ -190,7 +190,7 @@ func TestAPartIsKilled(t *testing.T) {
 	withSupervisor(t, l, func(s *supervisor, status func() api.ProcessStatus) {
 		for _, day := range []int{1, 2} {
 			at := time.Date(2026, 3, day, 9, 0, 0, 0, time.UTC)
-			s.kills <- at
+			s.kills <- partKill{at: at}
 			want := api.PartKilled + ", last at " + at.Format(time.DateTime) + " UTC: raise scale.memory"
 			if st := status(); st.Killed() != want || st.Message != want || st.Health != api.HealthHealthy {
 				t.Errorf("after a kill: %+v", st)

@@ -30,6 +30,8 @@ type Builder struct {
 	// rack is the client of the rack's registry. Later builds reuse its connections.
 	rack     *http.Client
 	contexts *contextKeys
+	// evictions counts the kills by Evict.
+	evictions atomic.Int64
 }
 
 // Awake reports whether the engine runs, and so uses memory.

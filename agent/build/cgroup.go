@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"slipway/agent/memory"
 	"slipway/api"
 )
 
@@ -69,13 +70,10 @@ func joinCgroup(name string, pid int) error {
 	return nil
 }
 
-// oomScore makes the kernel kill a build before any app when the node runs out of memory, see runtime.OOMScore.
-const oomScore = "500"
-
-// setOOMScore sets that score for a process, and so for those that it starts. Otherwise they would inherit the score of
-// the agent, which is killed last.
+// setOOMScore makes the kernel kill a process, and those that it starts, before any app. Otherwise they would inherit
+// the score of the agent, which is killed last.
 func setOOMScore(pid int) error {
-	return os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid), []byte(oomScore), 0o644)
+	return os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid), fmt.Append(nil, memory.Build.OOMScore()), 0o644)
 }
 
 // makeCgroup creates a cgroup with its limits.

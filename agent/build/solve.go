@@ -28,7 +28,9 @@ const digestKey = "containerimage.digest"
 // solve builds one image and pushes it. built has the images of its bases.
 func (b *Builder) solve(
 	ctx context.Context, job *Job, p *plan, built map[api.ServiceName]api.Image,
-) (api.Image, error) {
+) (_ api.Image, err error) {
+	evictions := b.evictions.Load()
+	defer func() { err = b.explainEviction(err, evictions) }()
 	what := "build of service " + joinNames(p.services)
 	contextName := job.namespace() + "." + string(p.services[0])
 	key, err := b.contexts.take(contextName)

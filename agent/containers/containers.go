@@ -19,6 +19,7 @@ import (
 	"syscall"
 	"time"
 
+	"slipway/agent/memory"
 	"slipway/api"
 	"slipway/runtime"
 )
@@ -155,6 +156,7 @@ func (c *Engine) spec(ctx context.Context, a *api.Assignment) (runtime.Spec, err
 		Log:    runtime.Log{Dir: log},
 		Limits: runtime.Limits{CPU: a.Spec.Scale.CPULimit, CPUShares: a.Ask.CPU,
 			Memory: cmp.Or(a.Spec.Scale.MemoryLimit, a.Ask.Memory)},
+		OOMScore: memory.ClassOf(a).OOMScore(),
 	}
 	if a.Spec.Resource != "" { // parallel queries of Postgres keep their tables there
 		s.Limits.ShmSize = s.Limits.Memory
@@ -335,8 +337,11 @@ func (c *Engine) Remove(ctx context.Context, a *api.Assignment) error {
 	return nil
 }
 
-// Adopt records what a process holds that a previous agent started.
+// Adopt records what a process holds that a previous agent started, and updates its OOM score.
 func (c *Engine) Adopt(a *api.Assignment) {
+	if engine, ok := c.Runtime.(runtime.Evictor); ok {
+		engine.SetOOMScore(a.Process, memory.ClassOf(a).OOMScore())
+	}
 	if a.Spec.WritesSharedVolume() { // an older server did not say whether it is alone, and its successor may be
 		held := *a
 		held.Spec.Singleton, a = true, &held

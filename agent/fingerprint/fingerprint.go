@@ -20,6 +20,12 @@ const (
 	reservedShare  = 20 // one twentieth of the memory, if that is more
 )
 
+// ReservedWithServer returns the reserved memory of a machine that also runs a server. The server gets 128 MiB, or less
+// on a machine below 2 GB. On a large machine, the usual share covers it.
+func ReservedWithServer(total api.Bytes) api.Bytes {
+	return max(reservedMemory+min(128*api.MiB, total/15/api.MiB*api.MiB), total/reservedShare)
+}
+
 // Node returns the properties of the machine. dir is the directory for images and volumes; the disk capacity is what
 // is free on its file system now. The caller sets identity, addresses, pool and labels.
 func Node(ctx context.Context, dir string) (api.Node, error) {

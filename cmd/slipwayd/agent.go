@@ -179,6 +179,7 @@ func runNode(
 		Server: m.conn, Servers: m.setServers, Runtime: engine.Engine, Ingress: routing, NamesFile: p.namesFile(),
 		Privileged: f.privileged, Devices: f.devices, Ending: cloud.ending, Restart: engine.restarters(p),
 		UserNamespaces: hasUserNamespaces(ctx, engine.Engine, p, log),
+		BesideServer:   exists(p.data("server/machine")),
 		Attributes:     f.edge.describe(cloud.attributes),
 		Layers:         engine.Engine, Metrics: registry, Log: log, LinkLocal: f.linkLocal, Router: routerAt(f.host, j),
 		RouterPeers: proxy.Peers, RouterRequests: proxy.TakeRequests,

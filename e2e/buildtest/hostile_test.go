@@ -58,7 +58,7 @@ func TestDockerfilesOfAStranger(t *testing.T) {
 		"core pattern":             {"FROM busybox\nRUN echo '|/bin/sh -c touch\\ " + marker + "' > /proc/sys/kernel/core_pattern\n", false, ""},
 		"device node":              {"FROM busybox\nRUN mknod /d b 254 0 && dd if=/d of=/dev/null count=1\n", false, ""},
 		"mount":                    {"FROM busybox\nRUN mount -t tmpfs x /mnt\n", false, ""},
-		"the kernel ends it first": {"FROM busybox\nRUN test $(cat /proc/self/oom_score_adj) = 500\n", true, ""},
+		"the kernel ends it first": {"FROM busybox\nRUN test $(cat /proc/self/oom_score_adj) = 1000\n", true, ""},
 		"kernel log and memory":    {"FROM busybox\nRUN ! dmesg && test ! -e /dev/mem && test -z \"$(head -c 1 /proc/kcore)\"\n", true, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

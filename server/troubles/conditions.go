@@ -44,9 +44,15 @@ func conditionTrouble(n *api.Node, c *api.NodeCondition) api.Trouble {
 	if c.Part == api.NodeDisk {
 		t.Kind = api.TroubleDisk
 	}
+	if c.Reason == api.Reason("low") {
+		t.Urgent = false
+	}
 	t.State, t.Summary, t.Advice = describeCondition("node "+nodeName(n), c)
 	return t
 }
+
+const memoryAdvice = "When memory runs out, builds and tasks are killed first, then the largest apps. " +
+	"Set scale.memory for the services that use most, stop an app, or add memory or a node."
 
 func describeCondition(node string, c *api.NodeCondition) (state, summary, advice string) {
 	switch {
@@ -67,6 +73,10 @@ func describeCondition(node string, c *api.NodeCondition) (state, summary, advic
 		return "unrouted", fmt.Sprintf("the router of %s is %s", node, c.Reason),
 			"Requests to this node fail. If another program has taken the router's port, stop that program. " +
 				"The agent restarts the router whenever it exits or hangs."
+	case c.Part == api.NodePart("memory") && c.Reason == api.Reason("low"):
+		return "low-memory", node + " is short of memory", memoryAdvice
+	case c.Part == api.NodePart("memory"):
+		return "out-of-memory", node + " is short of memory, and has killed processes", memoryAdvice
 	case c.Part == api.NodeDNS:
 		return "blocked", "the processes of " + node + " resolve no names",
 			"A firewall on its machine drops the queries. There, slipwayd check --role agent prints the rule to add."

@@ -79,3 +79,16 @@ func TestAServiceAtItsMaximum(t *testing.T) {
 	limit(6)
 	r.want()
 }
+
+func TestANodeIsShortOfMemory(t *testing.T) {
+	r := running(t)
+	r.sicken("n1", api.NodePart("memory"), api.Reason("low"), api.NodeEffectAvoid)
+	r.crash(r.copyOf("web", 1))
+	for _, found := range r.want("service/shop/web down", "node/n1 low-memory") {
+		if found.Kind == api.TroubleNode && found.Urgent {
+			t.Error("low memory is urgent, although nothing was killed")
+		}
+	}
+	r.sicken("n1", api.NodePart("memory"), api.Reason("exhausted"), api.NodeEffectAvoid)
+	r.says(r.want("node/n1 out-of-memory", "service/shop/web down < node/n1")[0], "is short of memory", "the details")
+}

@@ -11,7 +11,8 @@ import (
 // harmful returns the worst condition of a node that can make its processes fail; nil for none.
 func harmful(n *api.Node) *api.NodeCondition {
 	for _, c := range condition.Of(n) {
-		if c.Part != api.NodeRouter && c.Reason != condition.NearlyFull && c.Reason != condition.Full {
+		if c.Part != api.NodeRouter && c.Reason != condition.NearlyFull && c.Reason != condition.Full &&
+			c.Reason != api.Reason("low") {
 			return &c
 		}
 	}

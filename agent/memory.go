@@ -1,0 +1,81 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"slipway/agent/containers"
+	"slipway/agent/fingerprint"
+	"slipway/agent/memory"
+	"slipway/api"
+	"slipway/runtime"
+)
+
+// guardMemory keeps the machine from running out of memory, until ctx ends.
+func (n *Node) guardMemory(ctx context.Context) {
+	a := n.agent
+	engine, ok := a.cfg.Runtime.(runtime.Evictor)
+	if !ok {
+		return
+	}
+	guard := memory.Guard{
+		Measure: func() (memory.Level, error) { return memory.Measure(os.DirFS("/")) },
+		Users: func(ctx context.Context) []memory.User {
+			return append(a.memoryUsers(ctx), memory.User{Name: "builds", Class: memory.Build, Used: n.builder.Memory()})
+		},
+		Evict: func(u memory.User) error {
+			if u.Class == memory.Build {
+				return n.builder.Evict()
+			}
+			return engine.Evict(u.ID)
+		},
+		Report: func(c *api.NodeCondition) { a.setCondition(api.NodePart("memory"), c) },
+		Kills:  a.ranOut,
+		Log:    a.log,
+	}
+	guard.Run(ctx)
+}
+
+// memoryUsers measures the running containers.
+func (a *Agent) memoryUsers(ctx context.Context) (users []memory.User) {
+	for _, as := range a.Assignments() {
+		u := memory.User{Name: fmt.Sprintf("%s/%s", as.App, as.Service), Class: memory.ClassOf(&as),
+			Guaranteed: guaranteedMemory(&as)}
+		if u.Class == memory.Task {
+			u.Name += fmt.Sprintf(" (%s)", as.Kind)
+		}
+		for _, id := range []api.ProcessID{as.Process, containers.InitOf(as.Process)} {
+			if stats, err := a.cfg.Runtime.Stats(ctx, id); err == nil { // otherwise it does not run
+				u.ID = id
+				u.Used = stats.Memory
+				users = append(users, u)
+			}
+		}
+	}
+	return users
+}
+
+// guaranteedMemory returns the memory that the scheduler has set aside for a process.
+func guaranteedMemory(a *api.Assignment) api.Bytes {
+	return a.Ask.Memory
+}
+
+// reserveForServer raises the reserved memory of a node that has shared its machine with a server since its first
+// start. Other nodes keep their reserve: their processes may need all the rest, and would not fit after a restart.
+func (o *Options) reserveForServer(machine *api.Node) error {
+	if !o.BesideServer {
+		return nil
+	}
+	marker := filepath.Join(o.Dir, "beside-server")
+	if _, err := os.Stat(filepath.Join(o.Dir, "logs")); os.IsNotExist(err) { // every version creates it at its first start
+		if err := os.WriteFile(marker, nil, 0o600); err != nil {
+			return fmt.Errorf("reserve memory for the server: %w", err)
+		}
+	}
+	if _, err := os.Stat(marker); err == nil {
+		machine.Reserved.Memory = fingerprint.ReservedWithServer(machine.Capacity.Memory)
+	}
+	return nil
+}
