@@ -116,6 +116,7 @@ func routerCommand() *cobra.Command {
 			// The heap of a router is a few megabytes of short-lived data: collecting it less often costs little
 			// memory and saves a tenth of the CPU time.
 			debug.SetGCPercent(routerGCPercent)
+			keepHeapSmall()
 			return own.during(func() error { return runRouter(cmd.Context(), r, f.names, log) })
 		},
 	}
