@@ -25,6 +25,7 @@ part standbys SLIPWAY_BENCH_FAILOVER ./e2e/failover
 part commits SLIPWAY_BENCH_COMMITS ./e2e/failover TestBenchCommits
 part sick SLIPWAY_BENCH_SICK ./e2e/failover TestBenchSick
 part visitors SLIPWAY_BENCH_VISITORS ./e2e/visitors
+part small SLIPWAY_BENCH_SMALL ./e2e/small
 part scheduler SLIPWAY_BENCH_SCHEDULER ./scheduler
 part state SLIPWAY_BENCH_STATE ./server
 part raft SLIPWAY_BENCH_RAFT ./raftstore

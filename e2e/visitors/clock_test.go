@@ -1,16 +1,13 @@
 package visitors
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
-	"runtime"
 	"time"
 
-	"slipway/e2e/need"
 	"slipway/e2e/programs"
 )
 
@@ -39,14 +36,11 @@ func (r *rack) clockDir(m *machine) string { return filepath.Join(r.Dir, "clocks
 
 // makeClocksSettable restarts all programs from a build with testdata/wrongclock, unless that has been done.
 func (s *scene) makeClocksSettable() {
-	if runtime.GOARCH != "amd64" {
-		s.T.Skip("testdata/wrongclock is written for amd64")
-	}
 	built := filepath.Join(s.Dir, "clocks")
 	if err := os.Mkdir(built, 0o755); errors.Is(err, os.ErrExist) {
 		return
 	}
-	s.buildWithWrongClock(built)
+	programs.WithWrongClock(s.T, built, "slipway/cmd/slipbox")
 	for _, m := range s.machines {
 		dir := s.clockDir(m)
 		s.check(os.Mkdir(dir, 0o755))
@@ -60,24 +54,8 @@ func (s *scene) makeClocksSettable() {
 	}
 }
 
-func (s *scene) buildWithWrongClock(dir string) {
-	source := filepath.Join(dir, "clock.go")
-	s.check(os.WriteFile(source, []byte(`package main; import _ "slipway/e2e/visitors/testdata/wrongclock"`), 0o644))
-	overlay := filepath.Join(dir, "overlay.json")
-	added := filepath.Join(need.Repository(s.T), "cmd/slipwayd/wrong_clock.go")
-	s.check(os.WriteFile(overlay, fmt.Appendf(nil, `{"Replace": {%q: %q}}`, added, source), 0o644))
-	// With another version, agents restart their routers too.
-	s.check(programs.Build(dir, "-overlay", overlay, "-ldflags=-s -checklinkname=0 -X main.version=wrong-clock",
-		"slipway/cmd/slipwayd", "slipway/cmd/sliplog", "slipway/cmd/slipbox"))
-}
-
-// setClock writes the offset in place, because the programs have mapped the file.
 func (r *rack) setClock(m *machine, offset time.Duration) error {
-	file, err := os.OpenFile(filepath.Join(r.clockDir(m), "clock-offset"), os.O_CREATE|os.O_WRONLY, 0o644)
-	if err != nil {
-		return err
-	}
-	return errors.Join(binary.Write(file, binary.LittleEndian, int64(offset.Seconds())), file.Close())
+	return programs.SetClock(r.clockDir(m), offset)
 }
 
 // showsTime returns the condition that the router of a machine dates its answers with an offset.
