@@ -20,6 +20,9 @@ func (n *Node) guardMemory(ctx context.Context) {
 	if !ok {
 		return
 	}
+	if err := memory.LockCode(); err != nil {
+		a.log.Warn("the agent may react slowly when memory runs out", "err", err)
+	}
 	guard := memory.Guard{
 		Measure: func() (memory.Level, error) { return memory.Measure(os.DirFS("/")) },
 		Users: func(ctx context.Context) []memory.User {
@@ -31,9 +34,10 @@ func (n *Node) guardMemory(ctx context.Context) {
 			}
 			return engine.Evict(u.ID)
 		},
-		Report: func(c *api.NodeCondition) { a.setCondition(api.NodePart("memory"), c) },
-		Kills:  a.ranOut,
-		Log:    a.log,
+		LimitGrowth: engine.LimitGrowth,
+		Report:      func(c *api.NodeCondition) { a.setCondition(api.NodePart("memory"), c) },
+		Kills:       a.ranOut,
+		Log:         a.log,
 	}
 	guard.Run(ctx)
 }

@@ -15,4 +15,7 @@ type Evictor interface {
 	SetOOMScore(id api.ProcessID, score int)
 	// Evict kills a container to free its memory. Its exit has NodeOOM set.
 	Evict(id api.ProcessID) error
+	// LimitGrowth lets all containers together take at most this much more memory than they use now. Their cached files
+	// count as part of the growth. 0 removes the limit.
+	LimitGrowth(more api.Bytes) error
 }

@@ -25,20 +25,24 @@ type Guard struct {
 	Measure func() (Level, error)
 	Users   func(context.Context) []User
 	Evict   func(User) error
+	// LimitGrowth is that of runtime.Evictor.
+	LimitGrowth func(more api.Bytes) error
 	// Report receives each change of the node's condition; nil means that the shortage is over.
 	Report func(*api.NodeCondition)
 	// Kills signals that a process was killed because the node ran out, which the kernel may have done.
 	Kills <-chan struct{}
 	Log   *slog.Logger
 
-	reported api.Reason
-	ample    time.Time // when memory was last not low
-	low      time.Time // when it was last low for longer than lowAfter
-	ranOut   time.Time
+	limitFails bool
+	reported   api.Reason
+	ample      time.Time // when memory was last not low
+	low        time.Time // when it was last low for longer than lowAfter
+	ranOut     time.Time
 }
 
 // Run watches until ctx ends.
 func (g *Guard) Run(ctx context.Context) {
+	defer g.limit(0) // nobody would raise it when memory becomes free
 	g.ample = time.Now()
 	for warned := false; ; {
 		wait := lookMax
@@ -61,6 +65,7 @@ func (g *Guard) Run(ctx context.Context) {
 // look acts on one measurement, and returns the time until the next.
 func (g *Guard) look(ctx context.Context, l Level) time.Duration {
 	if l.Available >= l.floor() {
+		g.limit(l.Available - l.floor()/2)
 		g.report(l, func() []User { return g.Users(ctx) })
 		seconds := float64(l.Available-l.floor()) / float64(growthMax)
 		return min(max(time.Duration(seconds*float64(time.Second)), lookMin), lookMax)
@@ -73,6 +78,15 @@ func (g *Guard) look(ctx context.Context, l Level) time.Duration {
 	}
 	g.awaitRelief(l)
 	return 0
+}
+
+// limit has the kernel hold the containers back, so that the rack has memory left however fast they grow.
+func (g *Guard) limit(more api.Bytes) {
+	err := g.LimitGrowth(more)
+	if err != nil && !g.limitFails {
+		g.Log.Warn("the total memory of containers is not limited", "err", err)
+	}
+	g.limitFails = err != nil
 }
 
 // swappable returns how much memory the kernel can free by swapping. Builds may use swap, but containers may not.

@@ -20,6 +20,7 @@ const mib = api.MiB
 type node struct {
 	mu           sync.Mutex
 	others, swap api.Bytes
+	growth       api.Bytes
 	users        []User
 	killed       []string
 	condition    api.NodeCondition
@@ -67,6 +68,10 @@ func (n *node) guard(t *testing.T) {
 	g.Users = func(context.Context) (users []User) {
 		n.locked(func() { users = slices.Clone(n.users) })
 		return users
+	}
+	g.LimitGrowth = func(more api.Bytes) error {
+		n.locked(func() { n.growth = more })
+		return nil
 	}
 	g.Report = func(c *api.NodeCondition) {
 		if c == nil {
@@ -130,6 +135,9 @@ func TestTheConditionFollowsTheShortage(t *testing.T) {
 				"shop/web 1400 MiB, the rack and other programs 450 MiB"
 			if n.condition.Message != want {
 				t.Error(n.condition.Message)
+			}
+			if n.growth != 100*mib {
+				t.Errorf("containers may take %s of the last 150 MiB", n.growth)
 			}
 			n.others = 0
 		})

@@ -1,6 +1,7 @@
 // Package memory keeps a node from running out of memory. The kernel kills a process only after it has dropped nearly
 // all cached files, including the code of running programs, and by then the machine may not have answered for minutes.
-// So a Guard kills earlier, and the kernel's OOM scores follow the same order in case the Guard is too late.
+// So a Guard kills earlier. In case it is too late, it keeps a limit on all containers together, and the kernel's OOM
+// scores follow the same order.
 package memory
 
 import (

@@ -67,7 +67,7 @@ func TestLife(t *testing.T) {
 	l := &life{newMachine(t, bin, "--certificate-life", "5m"), rand.New(rand.NewPCG(seed, 0))}
 	l.install()
 	end := time.Now().Add(*length)
-	for i := 0; !t.Failed() && (i < len(kinds) || time.Now().Before(end)); i++ {
+	for i := 0; i < len(kinds) || !t.Failed() && time.Now().Before(end); i++ {
 		if i%len(kinds) == 0 {
 			l.random.Shuffle(len(kinds), func(a, b int) { kinds[a], kinds[b] = kinds[b], kinds[a] })
 		}

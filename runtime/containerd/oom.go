@@ -109,6 +109,28 @@ func (e *Engine) Evict(id api.ProcessID) error {
 	return SignalDirectly(e.cfg.Cgroup, id, syscall.SIGKILL)
 }
 
+// LimitGrowth implements runtime.Evictor, with a limit on the parent cgroup.
+func (e *Engine) LimitGrowth(more api.Bytes) error { return e.cgroup("").limitGrowth(more) }
+
+func (g cgroup) limitGrowth(more api.Bytes) error {
+	stat := g.text("memory", "memory.stat")
+	if stat == "" {
+		return nil // the first container creates the cgroup
+	}
+	file, limit := "memory.limit_in_bytes", "-1"
+	cache := field(stat, "total_active_file") + field(stat, "total_inactive_file")
+	if g.unified {
+		file, limit = "memory.max", "max"
+		cache = field(stat, "active_file") + field(stat, "inactive_file") + field(stat, "slab_reclaimable")
+	}
+	if more > 0 {
+		// The usage is read a moment later than the cache, which may have been freed meanwhile.
+		least := max(field(stat, "total_rss")+field(stat, "total_shmem"), field(stat, "anon")+field(stat, "shmem"))
+		limit = fmt.Sprint(max(g.usage()-cache, least) + int64(more))
+	}
+	return os.WriteFile(g.file("memory", file), []byte(limit), 0o644)
+}
+
 // SetOOMScore implements runtime.Evictor.
 func (e *Engine) SetOOMScore(id api.ProcessID, score int) {
 	e.updateOOM(id, func(r *oomRecord) { r.score = score })

@@ -2,7 +2,6 @@ package containerd
 
 import (
 	"fmt"
-	"os"
 	"testing"
 	"time"
 
@@ -42,6 +41,21 @@ func TestWhoseMemoryRanOut(t *testing.T) {
 	}
 }
 
+func TestLimitGrowth(t *testing.T) {
+	root := tree(t, map[string]string{
+		"memory.current": "900", "memory.stat": "anon 500\nactive_file 100\ninactive_file 150\nslab_reclaimable 50\n",
+		"memory/memory.usage_in_bytes": "900", "memory/memory.stat": "total_active_file 100\ntotal_inactive_file 200\n",
+	})
+	for file, none := range map[string]string{"memory.max": "max", "memory.limit_in_bytes": "-1"} {
+		g := cgroup{root: root, unified: none == "max"}
+		for more, want := range map[api.Bytes]string{40: "640", 0: none} {
+			if err := g.limitGrowth(more); err != nil || g.text("memory", file) != want {
+				t.Errorf("%s is %q, want %s: %v", file, g.text("memory", file), want, err)
+			}
+		}
+	}
+}
+
 // TestContainersGiveWayByTheirScores: when the memory around them runs out, the kernel kills a small container with a
 // high score before the large one that grows. Neither that kill nor an eviction is blamed on a container's limit.
 func TestContainersGiveWayByTheirScores(t *testing.T) {
@@ -73,12 +87,7 @@ func TestContainersGiveWayByTheirScores(t *testing.T) {
 	}
 	must(m.engine.Evict("pevicted"))
 
-	parent := m.engine.cgroup("")
-	limit := "memory.limit_in_bytes"
-	if parent.unified {
-		limit = "memory.max"
-	}
-	must(os.WriteFile(parent.file("memory", limit), []byte("96M"), 0))
+	must(m.engine.LimitGrowth(90 * api.MiB))
 	// The file keeps the process below half of the memory. One that has nearly all of it would be killed first.
 	script = "dd if=/dev/zero of=/dev/shm/data bs=1M count=48 && exec /guest hog"
 	_, err = m.engine.Exec(t.Context(), "pdatabase", runtime.ExecSpec{Args: []string{"/bin/sh", "-c", script}})
