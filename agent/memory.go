@@ -35,7 +35,7 @@ func (n *Node) guardMemory(ctx context.Context) {
 			return engine.Evict(u.ID)
 		},
 		LimitGrowth: engine.LimitGrowth,
-		Report:      func(c *api.NodeCondition) { a.setCondition(api.NodePart("memory"), c) },
+		Report:      func(c *api.NodeCondition) { a.setCondition(api.NodeMemory, c) },
 		Kills:       a.ranOut,
 		Log:         a.log,
 	}

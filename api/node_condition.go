@@ -10,6 +10,7 @@ const (
 	NodeAgent   NodePart = "agent"
 	NodeEngine  NodePart = "engine" // containerd
 	NodeDisk    NodePart = "disk"
+	NodeMemory  NodePart = "memory"
 	NodeRouter  NodePart = "router"
 	NodeNetwork NodePart = "network"
 	NodeDNS     NodePart = "dns"

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/condition"
 )
 
 const (
@@ -150,9 +151,9 @@ func (g *Guard) reason(l Level, now time.Time) api.Reason {
 	}
 	switch {
 	case now.Sub(g.ranOut) < calmAfter:
-		return api.Reason("exhausted")
+		return condition.Exhausted
 	case now.Sub(g.low) < calmAfter:
-		return api.Reason("low")
+		return condition.Low
 	}
 	return ""
 }

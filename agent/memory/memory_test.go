@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/condition"
 )
 
 const mib = api.MiB
@@ -129,7 +130,7 @@ func TestTheConditionFollowsTheShortage(t *testing.T) {
 			})
 		}
 		expect(20*time.Second, "")
-		expect(15*time.Second, api.Reason("low"))
+		expect(15*time.Second, condition.Low)
 		n.locked(func() {
 			const want = "150 of 2000 MiB were available; the largest users were: " +
 				"shop/web 1400 MiB, the rack and other programs 450 MiB"
@@ -141,9 +142,9 @@ func TestTheConditionFollowsTheShortage(t *testing.T) {
 			}
 			n.others = 0
 		})
-		expect(time.Minute, api.Reason("low"))
+		expect(time.Minute, condition.Low)
 		n.kills <- struct{}{}
-		expect(time.Second, api.Reason("exhausted"))
+		expect(time.Second, condition.Exhausted)
 		expect(3*time.Minute, "")
 	})
 }

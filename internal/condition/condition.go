@@ -18,6 +18,8 @@ const (
 	Stalled    api.Reason = "stalled"     // disk: writes do not finish
 	NearlyFull api.Reason = "nearly-full" // disk
 	Full       api.Reason = "full"        // disk
+	Low        api.Reason = "low"         // memory: little is available
+	Exhausted  api.Reason = "exhausted"   // memory: processes were killed to free some
 	Blocked    api.Reason = "blocked"     // network, DNS: another firewall drops packets
 	Late       api.Reason = "late"        // router: it does not take new route tables
 	Broken     api.Reason = "broken"      // network: the node and others do not reach each other

@@ -44,7 +44,7 @@ func conditionTrouble(n *api.Node, c *api.NodeCondition) api.Trouble {
 	if c.Part == api.NodeDisk {
 		t.Kind = api.TroubleDisk
 	}
-	if c.Reason == api.Reason("low") {
+	if c.Reason == condition.Low {
 		t.Urgent = false
 	}
 	t.State, t.Summary, t.Advice = describeCondition("node "+nodeName(n), c)
@@ -73,9 +73,9 @@ func describeCondition(node string, c *api.NodeCondition) (state, summary, advic
 		return "unrouted", fmt.Sprintf("the router of %s is %s", node, c.Reason),
 			"Requests to this node fail. If another program has taken the router's port, stop that program. " +
 				"The agent restarts the router whenever it exits or hangs."
-	case c.Part == api.NodePart("memory") && c.Reason == api.Reason("low"):
+	case c.Part == api.NodeMemory && c.Reason == condition.Low:
 		return "low-memory", node + " is short of memory", memoryAdvice
-	case c.Part == api.NodePart("memory"):
+	case c.Part == api.NodeMemory:
 		return "out-of-memory", node + " is short of memory, and has killed processes", memoryAdvice
 	case c.Part == api.NodeDNS:
 		return "blocked", "the processes of " + node + " resolve no names",

@@ -82,13 +82,13 @@ func TestAServiceAtItsMaximum(t *testing.T) {
 
 func TestANodeIsShortOfMemory(t *testing.T) {
 	r := running(t)
-	r.sicken("n1", api.NodePart("memory"), api.Reason("low"), api.NodeEffectAvoid)
+	r.sicken("n1", api.NodeMemory, condition.Low, api.NodeEffectAvoid)
 	r.crash(r.copyOf("web", 1))
 	for _, found := range r.want("service/shop/web down", "node/n1 low-memory") {
 		if found.Kind == api.TroubleNode && found.Urgent {
 			t.Error("low memory is urgent, although nothing was killed")
 		}
 	}
-	r.sicken("n1", api.NodePart("memory"), api.Reason("exhausted"), api.NodeEffectAvoid)
+	r.sicken("n1", api.NodeMemory, condition.Exhausted, api.NodeEffectAvoid)
 	r.says(r.want("node/n1 out-of-memory", "service/shop/web down < node/n1")[0], "is short of memory", "the details")
 }

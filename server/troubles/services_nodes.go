@@ -12,7 +12,7 @@ import (
 func harmful(n *api.Node) *api.NodeCondition {
 	for _, c := range condition.Of(n) {
 		if c.Part != api.NodeRouter && c.Reason != condition.NearlyFull && c.Reason != condition.Full &&
-			c.Reason != api.Reason("low") {
+			c.Reason != condition.Low {
 			return &c
 		}
 	}
