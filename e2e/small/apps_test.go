@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"time"
 
@@ -71,7 +72,8 @@ func (m *machine) source(a *app, origin string) string {
 // sourceWithStep writes the source of a version whose build runs a command, and returns its directory.
 func (m *machine) sourceWithStep(a *app, version, command string) string {
 	dir := m.source(a, "build: .")
-	dockerfile := fmt.Sprintf("FROM %s AS build\nRUN printf %s >/version && %s\nFROM %[1]s\nCOPY --from=build /version /\n",
+	dockerfile := fmt.Sprintf(
+		"FROM %s AS build\nRUN printf %s >/version && %s\nFROM %[1]s\nCOPY --from=build /version /\n",
 		appImage, version, command)
 	check(m.T, os.WriteFile(filepath.Join(dir, "Dockerfile"), []byte(dockerfile), 0o644))
 	return dir
@@ -83,8 +85,13 @@ func (m *machine) deploy(a *app, version string) {
 	a.version = version
 }
 
-// backUp makes a backup, which must be proved.
+var expiredSession = regexp.MustCompile(`session ended.*has expired`)
+
+// backUp makes a backup, which must be proved. The server cuts an agent's connection when the certificate that opened it
+// expires, and does not resume a backup afterwards. Only such a backup is repeated.
 func (m *machine) backUp(a *app) api.BackupID {
+	expiries := func() int { return len(expiredSession.FindAllString(m.Rack.Nodes()[0].Output(), -1)) }
+	before := expiries()
 	backup, err := m.BackUp(m.T.Context(), api.AppName(a.name), "database")
 	check(m.T, err)
 	m.Await("end of the backup", 2*time.Minute, func() (string, bool) {
@@ -96,6 +103,10 @@ func (m *machine) backUp(a *app) api.BackupID {
 		}
 		return fmt.Sprint(backup, err), backup.Status != api.BackupRunning
 	})
+	if backup.Status != api.BackupProved && backup.Status != api.BackupDamaged && expiries() > before {
+		m.T.Logf("a certificate expired during the backup of %s, which is %s", a.name, backup.Status)
+		return m.backUp(a)
+	}
 	if backup.Status != api.BackupProved {
 		m.T.Fatalf("the backup of %s is %s: %s", a.name, backup.Status, backup.Message)
 	}
