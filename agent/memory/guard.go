@@ -19,6 +19,8 @@ const (
 	// lowAfter is how long memory must be low before the node says so. calmAfter is how long a condition outlasts its
 	// cause, so that it does not come and go with each restart of a growing app.
 	lowAfter, calmAfter = 30 * time.Second, 2 * time.Minute
+	// Each new list of users is an entry in the Raft log. These are the least intervals with and without kills.
+	describeKills, describeEvery = 5 * time.Second, 10 * time.Minute
 )
 
 // Guard watches the memory of a node, and kills processes before it runs out.
@@ -36,6 +38,7 @@ type Guard struct {
 
 	limitFails bool
 	reported   api.Reason
+	reportedAt time.Time
 	ample      time.Time // when memory was last not low
 	low        time.Time // when it was last low for longer than lowAfter
 	ranOut     time.Time
@@ -128,13 +131,15 @@ func (g *Guard) awaitRelief(before Level) {
 	}
 }
 
-// report passes the condition on if it has changed.
+// report passes the condition on if it has changed, or if its list of users is outdated.
 func (g *Guard) report(l Level, users func() []User) {
 	reason := g.reason(l, time.Now())
-	if reason == g.reported {
+	outdated := g.ranOut.Sub(g.reportedAt) > describeKills || time.Since(g.reportedAt) > describeEvery
+	if reason == g.reported && (reason == "" || !outdated) {
 		return
 	}
 	g.reported = reason
+	g.reportedAt = time.Now()
 	if reason == "" {
 		g.Report(nil)
 		return

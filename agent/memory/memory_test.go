@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/fstest"
@@ -145,6 +146,12 @@ func TestTheConditionFollowsTheShortage(t *testing.T) {
 		expect(time.Minute, condition.Low)
 		n.kills <- struct{}{}
 		expect(time.Second, condition.Exhausted)
+		n.after(time.Minute, func() { n.users = append(n.users, User{Name: "builds", Used: 550 * mib}) })
+		n.after(10*time.Second, func() {
+			if !strings.Contains(n.condition.Message, "builds 550 MiB") {
+				t.Errorf("after another kill: %s", n.condition.Message)
+			}
+		})
 		expect(3*time.Minute, "")
 	})
 }

@@ -25,7 +25,8 @@ func sameFault(a, b api.NodeCondition) bool { return a.Part == b.Part && a.Reaso
 // replaces reports whether a stored condition is from the same source as the command.
 func (cmd SetConditions) replaces(c api.NodeCondition) bool { return c.Inferred == cmd.Inferred }
 
-// IsNews reports whether the command is worth an entry in the log. A new message alone is not.
+// IsNews reports whether the command is worth an entry in the log. A new message alone is not, unless it says who uses
+// the memory: agents change that one sparingly.
 func (cmd SetConditions) IsNews(v *View) bool {
 	n, known := v.Node(cmd.Node)
 	if !known || v.Format() < FormatV05 {
@@ -33,7 +34,7 @@ func (cmd SetConditions) IsNews(v *View) bool {
 	}
 	stored := slices.DeleteFunc(slices.Clone(n.Conditions), func(c api.NodeCondition) bool { return !cmd.replaces(c) })
 	return !slices.EqualFunc(stored, cmd.Conditions, func(a, b api.NodeCondition) bool {
-		return sameFault(a, b) && a.Effect == b.Effect
+		return sameFault(a, b) && a.Effect == b.Effect && (a.Part != api.NodeMemory || a.Message == cutMessage(b.Message))
 	})
 }
 
