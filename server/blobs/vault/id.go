@@ -72,17 +72,20 @@ func checkName(name string) error {
 type entry struct {
 	id
 	Removed bool
+	Evicted bool // no server keeps the content; see Evict
 	held    bool // this server has the content
 }
 
 // The endings of the markers on the disk. That of a wanted file is empty, or has a content that did not pass a check.
-const wantedEnd, removedEnd = ".wanted", ".removed"
+const wantedEnd, removedEnd, evictedEnd = ".wanted", ".removed", ".evicted"
 
 // path returns the file of an entry, relative to the vault.
 func (e entry) path() string {
 	switch {
 	case e.Removed:
 		return e.id.String() + removedEnd
+	case e.Evicted:
+		return e.id.String() + evictedEnd
 	case !e.held:
 		return e.id.String() + wantedEnd
 	}
@@ -94,9 +97,12 @@ func parseEntry(path string) (e entry, ok bool) {
 	path, e.Removed = strings.CutSuffix(path, removedEnd)
 	wanted := false
 	if !e.Removed {
+		path, e.Evicted = strings.CutSuffix(path, evictedEnd)
+	}
+	if !e.Removed && !e.Evicted {
 		path, wanted = strings.CutSuffix(path, wantedEnd)
 	}
-	e.held = !wanted && !e.Removed
+	e.held = !wanted && !e.Removed && !e.Evicted
 	e.id, ok = parseID(path)
 	return e, ok
 }
@@ -112,5 +118,8 @@ func shardOf(name string) int { return int(hashOf(name) % shards) }
 func (e entry) sum() uint64 {
 	h := fnv.New64a()
 	fmt.Fprint(h, e.Removed, e.id.String())
+	if e.Evicted {
+		fmt.Fprint(h, evictedEnd)
+	}
 	return h.Sum64()
 }

@@ -20,7 +20,7 @@ func (s *Store) load() error {
 			return err
 		}
 		old, twice := s.index.Get(e.Name)
-		if order := e.Version.compare(old.Version); twice && (order < 0 || order == 0 && old.held) {
+		if order := e.compare(old); twice && (order < 0 || order == 0 && old.held) {
 			return os.Remove(s.at(e))
 		}
 		s.set(e)
@@ -118,12 +118,12 @@ func (s *Store) recordBatch(term uint64, batch []change, dirs map[string]bool) (
 			dirs[dir] = true // also for what is known: another call may not have synced it yet
 		}
 		old, had := s.index.Get(c.Name)
-		order := c.Version.compare(old.Version)
+		order := c.compare(old)
 		if had && (order < 0 || order == 0 && (old.held || !c.held)) {
 			continue
 		}
 		err := s.place(c)
-		if errors.Is(err, syscall.ENOSPC) && c.Removed && old.held && os.Remove(s.at(old)) == nil {
+		if errors.Is(err, syscall.ENOSPC) && (c.Removed || c.Evicted) && old.held && os.Remove(s.at(old)) == nil {
 			err = s.place(c) // on a full disk, the marker fits only when the file is gone
 		}
 		if err != nil {

@@ -60,7 +60,7 @@ func (s *Store) adopt(entries []entry) error {
 	var news []entry
 	s.mu.Lock()
 	for _, e := range entries {
-		if old, had := s.index.Get(e.Name); !had || e.Version.compare(old.Version) > 0 {
+		if old, had := s.index.Get(e.Name); !had || e.compare(old) > 0 {
 			news = append(news, e)
 		}
 	}
@@ -118,7 +118,7 @@ func (c *census) add(d difference) error {
 	for _, e := range entries {
 		c.named[e.Name]++
 		c.live[e.Name] = c.live[e.Name] || !e.Removed
-		if e.Version.compare(c.newest[e.Name].Version) > 0 {
+		if e.compare(c.newest[e.Name]) > 0 {
 			c.newest[e.Name] = e
 		}
 	}

@@ -127,6 +127,10 @@ func (m *Mirror) changed(old, e entry) {
 	if e.Removed || m.holds(e.id) {
 		return
 	}
+	if e.Evicted && m.listed {
+		delete(m.waiting, e.id)
+		return
+	}
 	m.await(e.id)
 	if e.held && (m.listed || old.id != e.id) { // what was only fetched is probably in the bucket
 		m.enqueue(e.id)
@@ -223,6 +227,8 @@ func (m *Mirror) uploaded(i id, err error) (again bool) {
 	case err == nil:
 		delete(m.waiting, i)
 		m.has[i] = time.Now()
+	case now.Evicted:
+		delete(m.waiting, i)
 	case !now.held: // it is queued again when it has been fetched
 		m.waiting[i] = waiter{}
 	default:

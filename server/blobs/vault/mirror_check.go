@@ -44,6 +44,8 @@ func (m *Mirror) lacks(i id) {
 	m.await(i)
 	if e, _ := m.store.index.Get(i.Name); e.held {
 		m.enqueue(i)
+	} else if e.Evicted { // nobody can store it again
+		delete(m.waiting, i)
 	}
 }
 

@@ -85,7 +85,9 @@ func (s *Store) scrub(ctx context.Context, due func(name string) bool) {
 
 // repair fetches the files that this server lacks, the newest first: the fewest servers have these.
 func (s *Store) repair(ctx context.Context) error {
-	wanted := s.entries(func(e entry) bool { return !e.held && !e.Removed && time.Since(s.lost[e.id]) > lostAgain })
+	wanted := s.entries(func(e entry) bool {
+		return !e.held && !e.Removed && !e.Evicted && time.Since(s.lost[e.id]) > lostAgain
+	})
 	slices.SortFunc(wanted, func(a, b entry) int { return b.Version.compare(a.Version) })
 	var fetches errgroup.Group
 	fetches.SetLimit(fetchesMax)

@@ -29,6 +29,8 @@ type File struct {
 	Size api.Bytes
 	// InBucket means that the bucket of the rack has it too. Only the leader knows that, a moment after its election.
 	InBucket bool
+	// Evicted means that the servers have only its name, and Gone that the bucket lacks it or cannot be listed.
+	Evicted, Gone bool
 }
 
 // Config configures a Store. With only Dir, it is the vault of a single server without a bucket.
@@ -194,13 +196,14 @@ func (s *Store) List(ctx context.Context, folder string) (all []File, err error)
 	if err := s.catchUp(ctx); err != nil {
 		return nil, err
 	}
+	defer func() { s.markGone(all) }() // after the lock is released
 	prefix := strings.TrimPrefix(path.Clean(folder)+"/", "./")
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.index.Ascend(prefix, func(name string, e entry) bool {
 		below := strings.HasPrefix(name, prefix)
 		if below && !e.Removed {
-			all = append(all, File{Name: name, Size: api.Bytes(e.Size), InBucket: s.mirror.holds(e.id)})
+			all = append(all, s.fileOf(e))
 		}
 		return below
 	})
@@ -239,7 +242,7 @@ func (s *Store) Remove(ctx context.Context, names ...string) error {
 func changesOf(entries []entry) []change {
 	all := make([]change, len(entries))
 	for n, e := range entries {
-		all[n].entry = entry{id: e.id, Removed: e.Removed}
+		all[n].entry = entry{id: e.id, Removed: e.Removed, Evicted: e.Evicted}
 	}
 	return all
 }
