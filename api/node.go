@@ -73,6 +73,10 @@ type Node struct {
 	Router         bool        `json:"router,omitempty"`
 	// Disk is what the agent last reported, to 1 % of the disk; nil if it is not known.
 	Disk *Disk `json:"disk,omitempty" since:"12"`
+	// Unowned lists the directories below the node's volumes that belong to no app. The rack never deletes them.
+	Unowned []string `json:"unowned,omitempty" since:"14"`
+	// LastRepair is the ID of the node's last Repair that has an event.
+	LastRepair string `json:"last_repair,omitempty" since:"14"`
 	// Twins are the machines that were refused because they claimed to be this node while it ran, oldest first.
 	Twins []Twin `json:"twins,omitempty" since:"12"`
 	// Edge is what the agent last reported about its router and the floating addresses.

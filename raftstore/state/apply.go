@@ -236,6 +236,10 @@ func (c *change) applyToRack(cmd Command) *api.Error {
 		return c.recordMemory(cmd)
 	case MarkDefaults:
 		return c.markDefaults(cmd)
+	case RecordRepairs:
+		return c.recordRepairs(cmd)
+	case SetUnowned:
+		return c.setUnowned(cmd)
 	case SetConditions:
 		return c.setConditions(cmd)
 	case MarkSilent:

@@ -40,6 +40,7 @@ var byMachines = []Command{
 	PutRehearsal{}, RenewPerson{}, SweepLogins{},
 	MoveFloating{}, NoteRecords{}, ReportEdge{}, // see package server/steps/edge
 	RecordMemory{}, MarkDefaults{},
+	RecordRepairs{}, SetUnowned{}, // see testdata/repair.txt
 	ReportWireGuard{},
 	ReportPaths{}, ShutDownNode{}, SetConditions{}, MarkSilent{}, LoseProcesses{}, DisplaceCopies{}, ReinstateCopies{},
 	BeginAppBackup{}, DropAppBackup{}, BeginAppRestore{}, // see app_backup_test.go

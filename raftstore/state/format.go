@@ -117,7 +117,7 @@ func Later() map[uint32][]Command {
 		},
 		FormatV05: {
 			SetConditions{}, MarkSilent{}, LoseProcesses{}, DisplaceCopies{}, ReinstateCopies{},
-			RecordMemory{}, MarkDefaults{}, Reclaim{},
+			RecordMemory{}, MarkDefaults{}, Reclaim{}, RecordRepairs{}, SetUnowned{},
 		},
 	}
 	maps.Copy(later, upcoming())

@@ -112,6 +112,7 @@ func (c *change) registerNode(cmd RegisterNode) *api.Error {
 	if rebooted(old, &n) {
 		c.lose(n.ID, "node "+n.Name+" was restarted", cmd.Revived...)
 	}
+	c.noteNewStore(old, &n)
 	if known && old.Outage != nil {
 		c.endOutage(&n)
 	}
@@ -201,6 +202,7 @@ func registeredNode(n api.Node, old *api.Node, subnet string, at time.Time) api.
 	n.Conditions, n.Outage, n.Outages = nil, nil, nil
 	if old != nil {
 		n.Conditions, n.Outages = old.Conditions, old.Outages
+		n.Unowned, n.LastRepair = old.Unowned, old.LastRepair
 		n.Pool, n.Labels = old.Pool, old.Labels
 		n.Cordoned, n.Draining = old.Cordoned, old.Draining
 		n.RoutesAcked, n.RoutesDraining = old.RoutesAcked, old.RoutesDraining

@@ -34,6 +34,7 @@ var commands = func() map[string]reflect.Type {
 		PutLogDrain{}, RemoveLogDrain{}, PublishConsole{},
 		PutChannel{}, RemoveChannel{}, TellChannel{}, NoteDelivery{}, SetSilence{}, SetFiring{},
 		PauseApp{}, ResumeApp{}, MoveCanary{}, ContinueCanary{},
+		RecordRepairs{}, SetUnowned{},
 		SetGrowth{}, MoveMachine{}, NoteProblem{}, ReportDisk{}, RefuseTwin{}, SetEncryption{}, ReportWireGuard{}, ReportPaths{},
 		ShutDownNode{}, KeepRelease{},
 		OpenPass{}, EndPass{}, PutLoginProvider{}, RemoveLoginProvider{}, PutLoginRule{}, RemoveLoginRule{},
