@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"slipway/api"
+	"slipway/internal/damage"
 	"slipway/internal/durable"
 	"slipway/raftstore/boltlog"
 	"slipway/raftstore/codec"
@@ -85,6 +86,8 @@ type Recovered struct {
 	Epoch string
 	Index uint64 // of the last entry in the state
 	Rack  string // name
+	// SetAside is where the files of a damaged replica are now; "" if it was intact.
+	SetAside string
 }
 
 // NewestEntry returns the term and the index of the newest entry that the server of dir has; zeros if it has none. Of
@@ -132,8 +135,20 @@ func openSurvivor(dir string) (*boltlog.Log, *raft.FileSnapshotStore, error) {
 // Recover makes the server of dir (Config.Dir) the only voter of its rack, in a new epoch. So the lost servers cannot
 // talk to it if they come back. It keeps everything in this directory that was acknowledged. If several servers have
 // survived, use the one with the newest log (NewestEntry). The server must not be running. A call that was
-// interrupted can be repeated.
+// interrupted can be repeated. Of a damaged replica, it keeps all changes up to the first that cannot be read.
 func Recover(dir string, self Member) (Recovered, error) {
+	if err := finishSalvage(dir); err != nil {
+		return Recovered{}, err
+	}
+	if err := Verify(dir, nil); damage.Of(err) != nil {
+		return salvage(dir, self)
+	} else if err != nil {
+		return Recovered{}, fmt.Errorf("recover (is slipwayd stopped?): %w", err)
+	}
+	return recoverIntact(dir, self)
+}
+
+func recoverIntact(dir string, self Member) (Recovered, error) {
 	var done Recovered
 	log, snaps, err := openSurvivor(dir)
 	if err != nil {
@@ -158,6 +173,9 @@ func Recover(dir string, self Member) (Recovered, error) {
 	}
 	done.Epoch = NewEpoch(old)
 	if err := SetEpoch(dir, done.Epoch); err != nil { // first, so that everything after it is fenced
+		return done, err
+	}
+	if err := copyEpoch(dir, log); err != nil {
 		return done, err
 	}
 	conf := raft.DefaultConfig()

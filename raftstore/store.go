@@ -162,6 +162,9 @@ func (s *Store) start() error {
 			return fmt.Errorf("bootstrap: %w", err)
 		}
 	}
+	if err := copyEpoch(s.cfg.Dir, s.log); err != nil {
+		return err
+	}
 	m := &fsm{state: state.New(), publish: s.hub.publish, applying: s.hub.applying, restored: s.hub.restored,
 		raised: s.keepFormat, schema: s.cfg.schema}
 	s.fsm = m

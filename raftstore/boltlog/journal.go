@@ -7,6 +7,8 @@ import (
 	"hash/crc32"
 
 	"github.com/hashicorp/raft"
+
+	"slipway/internal/damage"
 )
 
 // The journal is two files that are written alternately, each from its beginning. A frame holds the entries of one
@@ -157,7 +159,7 @@ type frame struct {
 }
 
 // read returns the frames after number, in order. A missing frame is an error.
-func (j *journal) read(number uint64) ([]frame, error) {
+func (j *journal) read(path string, number uint64) ([]frame, error) {
 	found := map[uint64]frame{}
 	for i := range j.seg {
 		if err := j.scan(&j.seg[i], number, found); err != nil {
@@ -168,8 +170,7 @@ func (j *journal) read(number uint64) ([]frame, error) {
 	for n := number + 1; len(out) < len(found); n++ {
 		f, ok := found[n]
 		if !ok {
-			return nil,
-				fmt.Errorf("the journal is damaged: append %d is missing and later ones are there; restore this server from a backup or let it join again empty", n)
+			return nil, damage.Errorf(path, "its journal is damaged: append %d is missing and later ones are there", n)
 		}
 		out = append(out, f)
 	}
@@ -182,6 +183,11 @@ func (j *journal) scan(s *segment, number uint64, found map[uint64]frame) error 
 	if _, err := s.file.ReadAt(b, 0); err != nil && s.size > 0 {
 		return fmt.Errorf("read journal: %w", err)
 	}
+	return j.collect(b, number, found)
+}
+
+// collect is scan for the content of a file.
+func (j *journal) collect(b []byte, number uint64, found map[uint64]frame) error {
 	for at := 0; at+frameHead <= len(b); {
 		f, ok := j.whole(b[at:])
 		if !ok {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
 	"sync"
 	"time"
 
@@ -47,6 +48,11 @@ type Log struct {
 	journal       journal
 	flushDone     chan struct{} // closed when the background transaction has ended; nil for none
 
+	receipt     receipt
+	receiptFile *os.File // nil if the disk had no room for it
+	hasReceipt  bool     // according to the tree, when it was opened
+	rebuilt     []string // see Rebuilt
+
 	mu          sync.RWMutex
 	first, last uint64          // 0 when empty
 	recent      map[uint64]held // entries that are not in the tree yet
@@ -68,6 +74,7 @@ var (
 )
 
 // Open opens or creates the files. If another process has the log open, it returns an error after a second.
+// If the files have lost something that was acknowledged, the error wraps a *damage.Error.
 func Open(path string) (*Log, error) { return OpenOn(path, OSDisk{}) }
 
 // OpenOn is Open on another disk.
@@ -76,6 +83,9 @@ func OpenOn(path string, disk Disk) (*Log, error) {
 }
 
 func openOn(path string, disk Disk, sizes sizes) (*Log, error) {
+	if err := checkTree(path); err != nil {
+		return nil, fmt.Errorf("open raft log: %w", err)
+	}
 	db, err := bbolt.Open(path, 0o600, &bbolt.Options{
 		Timeout: time.Second, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType,
 	})
@@ -84,7 +94,10 @@ func openOn(path string, disk Disk, sizes sizes) (*Log, error) {
 	}
 	l := &Log{db: db, disk: disk, recent: map[uint64]held{}, reserve: reserve{disk: disk, path: path, want: sizes.reserve}}
 	l.journal.sizes = sizes
-	if err := l.open(path); err != nil {
+	if err = l.open(path); err == nil {
+		err = l.beginReceipt(path)
+	}
+	if err != nil {
 		l.closeFiles()
 		return nil, fmt.Errorf("open raft log %s: %w", path, err)
 	}
@@ -110,6 +123,7 @@ func (l *Log) open(path string) error {
 		}
 		l.journal.salt, l.flushedTo = number(b.Get(keySalt)), number(b.Get(keyApplied))
 		l.journal.number = l.flushedTo
+		l.hasReceipt = b.Get(keyReceipt) != nil
 		l.values.salt, l.values.generation, l.values.all = l.journal.salt, number(b.Get(keyGeneration)), map[string][]byte{}
 		return tx.Bucket(bucketStable).ForEach(func(k, v []byte) error {
 			l.values.all[string(k)] = bytes.Clone(v)
@@ -128,7 +142,7 @@ func (l *Log) open(path string) error {
 	}
 	for i := range l.journal.seg {
 		s := &l.journal.seg[i]
-		if s.file, err = l.disk.Open(fmt.Sprintf("%s.%d", path, i)); err != nil {
+		if s.file, err = l.disk.Open(journalPath(path, i)); err != nil {
 			return err
 		}
 		if s.size, err = s.file.Size(); err != nil {
@@ -136,13 +150,16 @@ func (l *Log) open(path string) error {
 		}
 		s.size -= s.size % sector
 	}
-	frames, err := l.journal.read(l.journal.number)
+	frames, err := l.journal.read(path, l.journal.number)
 	if err != nil {
 		return err
 	}
 	for _, f := range frames {
 		l.hold(f.number, f.entries)
 		l.journal.number = f.number
+	}
+	if err := l.checkReceipt(path); err != nil {
+		return err
 	}
 	if len(frames) > 0 {
 		return l.flush(nil)
@@ -167,6 +184,7 @@ func (l *Log) Close() error {
 
 func (l *Log) closeFiles() error {
 	err := l.db.Close()
+	_ = l.receiptFile.Close() // it may be nil, and may lag behind
 	for _, f := range []File{l.values.file, l.journal.seg[0].file, l.journal.seg[1].file} {
 		if f == nil {
 			continue
@@ -275,6 +293,7 @@ func (l *Log) append(entries []*raft.Log) error {
 	if err != nil {
 		return l.fail(err)
 	}
+	l.noteFrame(frame)
 	l.hold(l.journal.number, copied)
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -29,8 +29,9 @@ const (
 
 // values are the stable values, all of them in memory.
 type values struct {
-	salt uint64
-	file File
+	salt  uint64
+	file  File
+	found bool // the file had a valid slot when it was opened
 
 	mu         sync.Mutex
 	all        map[string][]byte
@@ -55,7 +56,9 @@ func (v *values) open(file File) error {
 		return fmt.Errorf("read values: %w", err)
 	}
 	for _, slot := range [][]byte{b[:slotSize], b[slotSize:]} {
-		if generation, all, ok := v.decode(slot); ok && generation > v.generation {
+		generation, all, ok := v.decode(slot)
+		v.found = v.found || ok
+		if ok && generation > v.generation {
 			v.generation, v.all = generation, all
 		}
 	}

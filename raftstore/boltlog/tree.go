@@ -20,6 +20,7 @@ func (l *Log) flush(more func(*bbolt.Bucket) error) error {
 		return err
 	}
 	l.journal.restart(upTo)
+	_ = l.writeReceipt(false) // see there
 	return l.bounds()
 }
 
