@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -41,6 +42,9 @@ func openIdentity(ctx context.Context, cfg Config) (*machine.Identity, *keyring.
 		}
 		keys, err := cfg.disk().Open(ctx, id.Name().Cluster)
 		return id, keys, err
+	case errors.Is(err, machine.ErrDamaged):
+		return nil, nil, fmt.Errorf("%w; if the rack has other servers, remove this one, empty %s and join it again",
+			err, cfg.Dir)
 	case api.CodeOf(err) != api.CodeNotFound:
 		return nil, nil, err
 	case raftstore.HasState(raftDir(cfg)):
@@ -79,6 +83,9 @@ func checkState(cfg Config, id *machine.Identity) error {
 	_, err = os.Stat(filepath.Join(cfg.Dir, newCADir))
 	if began := epoch != "" || err == nil; began && !raftstore.HasSnapshots(dir) {
 		return nil // an interrupted first start
+	}
+	if raftstore.HasSnapshots(dir) {
+		return api.Errorf(api.CodeNotFound, "%s is missing; %s", filepath.Join(dir, raftstore.LogFile), logAdvice(cfg))
 	}
 	return api.Errorf(api.CodeNotFound,
 		"%s is missing, and with it what this server knew of its rack; if others are left, run there: "+

@@ -72,6 +72,9 @@ func (s *Server) term(ctx context.Context) error {
 		return err
 	}
 	s.advanced()
+	if err := s.noteAddress(ctx); err != nil {
+		return err
+	}
 	if err := s.bootstrap(ctx); err != nil {
 		return err
 	}
@@ -117,7 +120,7 @@ func (s *Server) loops() []leaderLoop {
 		with(standbys.Run, standbys.Config{Store: store, Agents: agents, Secrets: secrets, Rand: randomSeed, Log: log}),
 		with(rehearsals.Run, rehearsals.Config{Store: store, Agents: agents, Secrets: secrets, Archives: s.archives,
 			Rand: randomSeed, Now: time.Now, Log: log}),
-		with(volumes.Run, s.volumes()), s.disks.Run,
+		with(volumes.Run, s.volumes()), s.disks.Run, s.recordRepairs, s.snapshotAlone,
 		with(passwords.Run, passwords.Config{Store: store, Agents: agents, Secrets: secrets, Now: time.Now, Log: log}),
 		with(certificates.RotateTickets, certificates.TicketConfig{Store: store, Secrets: secrets, Now: time.Now, Log: log}),
 		with(measure.Run, measure.Config{Store: store, Loads: s.dispatch.Loads, Now: time.Now}), s.control.MarkDefaults,

@@ -151,13 +151,19 @@ func (s *Server) admitServer(ctx context.Context, r *pb.JoinRequest, reply *pb.J
 	return err
 }
 
-// Renew signs a new certificate for the machine that calls.
+// Renew signs a new certificate for the machine that calls, or for the node that a server asks for.
 func (m machines) Renew(ctx context.Context, r *pb.RenewRequest) (*pb.Certificate, error) {
 	who, _ := auth.Caller(ctx)
 	role, id, _ := strings.Cut(who.Name, "/")
 	name := machine.Name{Cluster: m.server.store.View().Rack().ClusterID, Role: machine.RoleAgent, ID: id}
 	if role == "server" {
 		name.Role = machine.RoleServer
+	}
+	if wanted, ok := machine.RequestedName(r.Request); ok && wanted != name {
+		if err := m.server.checkReissue(ctx, name, wanted); err != nil {
+			return nil, pb.Error(err)
+		}
+		name = wanted
 	}
 	if m.server.removed(name) {
 		return nil, pb.Error(api.Errorf(api.CodeDenied, "%s was removed from the rack", name))

@@ -84,6 +84,13 @@ func restoreIdentity(ctx context.Context, cfg Config, dir string) (*machine.Iden
 	if err != nil {
 		return nil, nil, err
 	}
+	return signIdentity(ctx, cfg, dir, v, self.ID)
+}
+
+// signIdentity creates the certificate of a server with the CA in a state, and stores it in dir.
+func signIdentity(
+	ctx context.Context, cfg Config, dir string, v *state.View, server string,
+) (*machine.Identity, *keyring.Keyring, error) {
 	keys, err := cfg.disk().Open(ctx, v.Rack().ClusterID)
 	if err != nil {
 		return nil, nil, err
@@ -93,7 +100,7 @@ func restoreIdentity(ctx context.Context, cfg Config, dir string) (*machine.Iden
 	if err != nil {
 		return nil, nil, err
 	}
-	cert, err := signer.certify(machine.Name{Cluster: v.Rack().ClusterID, Role: machine.RoleServer, ID: self.ID},
+	cert, err := signer.certify(machine.Name{Cluster: v.Rack().ClusterID, Role: machine.RoleServer, ID: server},
 		machine.ServerHosts(cfg.GRPCAddr, cfg.HTTPAddr), request)
 	if err != nil {
 		return nil, nil, err

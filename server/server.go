@@ -26,6 +26,7 @@ import (
 	"slipway/api"
 	"slipway/api/machine"
 	"slipway/api/pb"
+	"slipway/internal/damage"
 	"slipway/internal/history"
 	"slipway/internal/panics"
 	"slipway/internal/space"
@@ -81,6 +82,9 @@ type Config struct {
 	Version                                  string
 	// ClientHost is a second IP address with the ports of GRPCAddr and HTTPAddr, for clients outside; "" for none.
 	ClientHost string
+	// Locate returns the IP address that replaces a configured one, or the same if the machine still has it. A rack of
+	// one machine follows it, see ErrMoved. With nil, the server never moves.
+	Locate func(configured string) string
 	// CertificateLife is how long the certificates of machines are valid; 0 means thirty days.
 	CertificateLife time.Duration
 	// AllowPrivileged accepts manifests whose services could take over their node: privileged ones, those that add
@@ -164,6 +168,11 @@ type Server struct {
 	catchingUp                 atomic.Bool // applying what former leaders committed
 	caughtUp                   uint64      // the index that the watchdog saw last
 
+	restarted       bool   // the data directory had a state
+	configuredHost  string // of Config.GRPCAddr, before followAddress
+	repairs         *damage.Repairs
+	repairsRecorded int // how many of them have an event
+
 	seenMu sync.Mutex
 	seen   map[string]serverHealth // servers, by ID
 
@@ -215,6 +224,13 @@ func New(ctx context.Context, cfg Config) (*Server, error) {
 
 // open opens everything in the data directory, and the listeners.
 func (s *Server) open(ctx context.Context) (err error) {
+	s.repairs, s.restarted = damage.NewRepairs(s.cfg.Log), raftstore.HasState(raftDir(s.cfg))
+	if err := s.repairFiles(ctx); err != nil {
+		return err
+	}
+	if err := s.followAddress(); err != nil {
+		return err
+	}
 	if s.identity, s.keyring, err = openIdentity(ctx, s.cfg); err != nil {
 		return err
 	}
@@ -435,6 +451,7 @@ func (s *Server) Run(ctx context.Context) error {
 	})
 	group.Go(func() error { return s.identity.KeepFresh(ctx, s.renew, s.notRenewed) })
 	group.Go(func() error { return s.keepTrust(ctx) })
+	group.Go(func() error { return s.watchAddress(ctx) })
 	group.Go(func() error { return s.dispatch.RackDrains(ctx, s.store.Next, s.cfg.SetDrains) })
 	if s.gossip != nil {
 		group.Go(func() error { return s.gossip.Run(ctx) })

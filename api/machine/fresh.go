@@ -14,6 +14,8 @@ import (
 const (
 	// renewRetry is the wait after a failed renewal. It is shorter if the certificate expires soon.
 	renewRetry = time.Minute
+	// invalidRetry is the longest wait for a server while an invalid certificate keeps the machine out of its rack.
+	invalidRetry = 3 * time.Second
 	// clockPoll is how often the clock is compared with the certificate. Timers do not notice that it was set.
 	clockPoll = 10 * time.Second
 	// previousFile has the key and the certificate that a node had before its last renewal.
@@ -48,6 +50,9 @@ func (i *Identity) KeepFresh(ctx context.Context, renew func(context.Context) er
 			}
 			_, until := i.Life()
 			wait = min(renewRetry, max(time.Second, time.Until(until).Abs()/4))
+			if !i.Valid(time.Now()) && api.CodeOf(err) == api.CodeUnavailable {
+				wait = min(wait, invalidRetry)
+			}
 		}
 		select {
 		case <-ctx.Done():

@@ -69,12 +69,15 @@ func (i *Identity) Reload() error {
 		return fmt.Errorf("read the machine's certificate: %w", err)
 	}
 	trust, err := os.ReadFile(filepath.Join(i.dir, TrustFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%w: %w", ErrDamaged, err)
+	}
 	if err != nil {
 		return fmt.Errorf("read the rack CA certificates: %w", err)
 	}
 	h, err := parse(pair, trust)
 	if err != nil {
-		return fmt.Errorf("read the machine's certificate in %s: %w", i.dir, err)
+		return fmt.Errorf("%w in %s: %w", ErrDamaged, i.dir, err)
 	}
 	i.mu.Lock()
 	i.now = h

@@ -42,7 +42,8 @@ func NewCA(rack string, now time.Time) (*CA, error) {
 	}
 	template := &x509.Certificate{
 		SerialNumber: serial(), Subject: pkix.Name{CommonName: "slipway rack " + rack},
-		NotBefore: now.Add(-clockSkew), NotAfter: now.Add(caLife),
+		// Nothing can renew a CA that is not valid yet, so it must survive the correction of a clock that is far ahead.
+		NotBefore: now.Add(-caLife), NotAfter: now.Add(caLife),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLen: 1, // 1 for the cross-signed CAs of CrossSign
 		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}

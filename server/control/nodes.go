@@ -4,6 +4,7 @@ import (
 	"context"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"slipway/api"
@@ -29,7 +30,11 @@ func (s *Server) ListNodes(ctx context.Context, _ *pb.ListNodesRequest) ([]api.N
 // shown returns a node as the caller may see it: without its proof, and the volumes of other apps.
 func (s *Server) shown(ctx context.Context, stored *api.Node) *api.Node {
 	n := *stored
-	n.ProofHash = ""
+	n.ProofHash, n.LastRepair = "", ""
+	n.Unowned = slices.DeleteFunc(slices.Clone(n.Unowned), func(dir string) bool {
+		app, _, _ := strings.Cut(dir, "/")
+		return !s.cfg.Callers.Visible(ctx, api.AppName(app))
+	})
 	if n.Disk != nil {
 		n.Disk = new(*n.Disk)
 		n.Disk.Oversized = slices.DeleteFunc(slices.Clone(n.Disk.Oversized), func(v api.OversizedVolume) bool {

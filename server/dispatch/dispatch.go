@@ -219,6 +219,9 @@ const heartbeatEvery = 5 * time.Second
 // register stores a node, unless its record is already up to date. All nodes register when the leader changes.
 func (s *Server) register(ctx context.Context, node api.Node, revived []string) error {
 	v := s.cfg.Store.View()
+	if stored, known := v.Node(node.ID); known && node.ProofHash == "" {
+		node.ProofHash = stored.ProofHash // a node asks for its subnet before it has opened its store
+	}
 	if v.Registered(node) {
 		return nil
 	}
@@ -372,6 +375,7 @@ func (s *Server) heartbeat(ctx context.Context, c *session, doc []byte) error {
 		s.recordDisk(ctx, c.node, beat)
 		s.recordConditions(ctx, c.node, beat.Conditions)
 		s.recordWireGuard(ctx, c.node, beat.WireGuard)
+		s.recordInventory(ctx, c.node, beat.Inventory)
 		s.recordPaths(ctx, c.node, beat.Paths)
 		err = s.recordEdge(ctx, c.node, beat.Edge)
 	}

@@ -2,6 +2,8 @@ package dispatch
 
 import (
 	"context"
+	"net"
+	"slices"
 	"time"
 
 	"slipway/api"
@@ -38,12 +40,25 @@ func (s *Server) refuseTwin(ctx context.Context, claim api.Node) error {
 	if runs {
 		return s.recordTwin(ctx, stored, claim)
 	}
+	if claim.Name == stored.Name && isOnlyServer(s.cfg.Store.View(), claim.Addr) {
+		return nil // the whole rack has a new address
+	}
 	if now, known := s.cfg.Store.View().Node(claim.ID); known && booted && moved && now.Status == api.NodeReady {
 		// The first one may be on its way to a new leader, or its agent restarts.
 		return api.Errorf(api.CodeConflict,
 			"node %s was at %s a moment ago; this machine can take its place when it is unreachable", stored.Name, stored.Addr)
 	}
 	return nil
+}
+
+// isOnlyServer reports whether a rack has one server, at an IP address.
+func isOnlyServer(v *state.View, addr string) bool {
+	servers := slices.Collect(v.Servers())
+	if len(servers) != 1 {
+		return false
+	}
+	host, _, err := net.SplitHostPort(servers[0].Addr)
+	return err == nil && host == addr
 }
 
 // stillRuns reports whether the agent of a node sends another message over a session.

@@ -57,6 +57,7 @@ var ofRack = []func(*search){
 	(*search).rackDrains,
 	(*search).rackChannels,
 	(*search).logins,
+	(*search).unownedVolumes,
 	(*search).orphansAtAWS,
 }
 

@@ -1,0 +1,36 @@
+package dispatch
+
+import (
+	"context"
+	"slices"
+
+	"slipway/api"
+	"slipway/raftstore/state"
+	"slipway/server/term"
+)
+
+// unownedMax is how many volumes without an owner are stored for one node.
+const unownedMax = 50
+
+// recordInventory stores a node's new repairs, and which of its volumes have no owner. An error does not end the
+// session, and the next session reports both again.
+func (s *Server) recordInventory(ctx context.Context, node api.NodeID, found *api.Inventory) {
+	v := s.cfg.Store.View()
+	n, known := v.Node(node)
+	if found == nil || !known || v.Format() < state.FormatV05 {
+		return
+	}
+	var news []state.Command
+	if repairs := state.NewRepairs(n, found.Repairs); len(repairs) > 0 {
+		news = append(news, state.RecordRepairs{Node: node, Repairs: repairs})
+	}
+	unowned := v.Unowned(found.Volumes)
+	if unowned = unowned[:min(len(unowned), unownedMax)]; !slices.Equal(unowned, n.Unowned) {
+		news = append(news, state.SetUnowned{Node: node, Directories: unowned})
+	}
+	for _, command := range news {
+		if err := term.Tell(ctx, s.cfg.Store, s.entry(node, command)); err != nil && ctx.Err() == nil {
+			s.cfg.Log.Warn("inventory of a node not stored", "node", node, "err", err)
+		}
+	}
+}
