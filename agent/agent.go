@@ -23,6 +23,7 @@ import (
 	"slipway/api"
 	"slipway/api/machine"
 	"slipway/api/pb"
+	"slipway/internal/damage"
 	"slipway/runtime"
 )
 
@@ -100,6 +101,8 @@ type Config struct {
 	Nodes func([]*pb.Peer)
 	// Reaches reports, without waiting, whether a node that the leader does not hear answers this one. It may be nil.
 	Reaches func(api.NodeID) bool
+	// Repairs are reported to the servers; may be nil.
+	Repairs *damage.Repairs
 	// Leases has defaults for a node without a guard.
 	Leases Leases
 	// Attaching is called before the first session; may be nil.

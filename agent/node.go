@@ -28,6 +28,7 @@ import (
 	"slipway/agent/router/peers"
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/internal/damage"
 	"slipway/internal/history"
 	"slipway/internal/isolation"
 	"slipway/internal/requests"
@@ -80,6 +81,8 @@ type Options struct {
 	// Attributes are what else is known of the machine, and Ending receives why it ends soon. Both may be nil.
 	Attributes map[string]string
 	Ending     <-chan string
+	// Repairs has what was repaired before the node was opened, and receives later repairs; may be nil.
+	Repairs *damage.Repairs
 	// Leases says where leases are kept, and how their guard is started.
 	Leases Leases
 	// Attaching is called before the first session with a server; may be nil.
@@ -215,6 +218,7 @@ func OpenNode(ctx context.Context, o Options) (*Node, error) {
 	n.record = func(ctx context.Context) { n.history.Record(ctx, machine.Name, o.Record) }
 	o.Build.Deny = append(o.Build.Deny, n.network.Cluster())
 	o.Build.Logger = o.Log
+	o.Build.Repairs = o.Repairs
 	o.Build.Idle = build.IdleOn(machine.Capacity.Memory)
 	if n.builder, err = build.New(o.Build); err != nil {
 		return nil, err
@@ -229,6 +233,7 @@ func OpenNode(ctx context.Context, o Options) (*Node, error) {
 		Observer: w, Builder: builds, WireGuard: n.network.WireGuard, Paths: n.network.Paths,
 		Floating: o.floating(n.reach.outdated), Nodes: n.reach.setNodes, Reaches: n.reach.reaches,
 		Servers:   n.reach.takeServers(o.Servers),
+		Repairs:   o.Repairs,
 		Unreached: n.network.Unreached, Attaching: o.Attaching, Leases: o.Leases, Restart: o.Restart,
 		Networks: processNetworks{n.network, n.locals, n}, Isolation: n.firewall, Logs: n.logs, Disks: disks,
 		Ingress: o.Ingress, Streams: &sessions{runtime: o.Runtime, logs: n.logs, drains: n.drains,

@@ -161,6 +161,8 @@ func (w *worker) send(ctx context.Context, stream pb.Agents_AttachClient, every 
 	if err := w.beat(stream); err != nil {
 		return err
 	}
+	inventories := make(chan *api.Inventory, 1)
+	go w.agent.takeInventory(ctx, inventories)
 	for {
 		if seq, batch := w.reports.take(); len(batch) > 0 {
 			docs := make(map[string][]byte, len(batch))
@@ -188,6 +190,12 @@ func (w *worker) send(ctx context.Context, stream pb.Agents_AttachClient, every 
 		case loads := <-w.agent.meter.loads:
 			beat := w.agent.heartbeat()
 			beat.Loads = &loads
+			if err := stream.Send(&pb.AgentMessage{Kind: &pb.AgentMessage_Heartbeat{Heartbeat: pb.Marshal(beat)}}); err != nil {
+				return err
+			}
+		case inventory := <-inventories:
+			beat := w.agent.heartbeat()
+			beat.Inventory = inventory
 			if err := stream.Send(&pb.AgentMessage{Kind: &pb.AgentMessage_Heartbeat{Heartbeat: pb.Marshal(beat)}}); err != nil {
 				return err
 			}

@@ -15,6 +15,7 @@ import (
 	"slipway/agent/build/stepnet"
 	"slipway/api"
 	"slipway/api/machine"
+	"slipway/internal/damage"
 )
 
 // Defaults of Config.
@@ -61,6 +62,8 @@ type Config struct {
 	// Deny lists networks that build steps may not reach and upstream registries may not be in. The machine's own
 	// addresses, loopback and link-local ones are always refused.
 	Deny []netip.Prefix
+	// Repairs is told when a damaged cache is discarded; may be nil.
+	Repairs *damage.Repairs `json:"-"`
 	// Source limits what an uploaded archive may unpack to.
 	Source unpackLimits
 	Logger *slog.Logger `json:"-"`

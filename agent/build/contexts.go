@@ -28,7 +28,7 @@ func (k *contextKeys) take(name string) (string, error) {
 	defer k.mu.Unlock()
 	file, fresh := filepath.Join(k.dir, name), rand.Text()
 	key, err := os.ReadFile(file)
-	if err != nil || len(key) != len(fresh) {
+	if err != nil || len(key) != len(fresh) || !plainID.Match(key) {
 		return fresh, nil //nolint:nilerr // all files are sent then
 	}
 	if err = os.Remove(file); err == nil {

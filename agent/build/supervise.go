@@ -241,6 +241,11 @@ func (s *supervision) openCache() error {
 		}
 		s.builder.config.Logger.Warn("build cache discarded, because it was not synced after the last build")
 	}
+	if s.child == nil {
+		if err := s.cache.repair(s.builder.config.Repairs); err != nil {
+			return err
+		}
+	}
 	return s.cache.mark()
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/durable"
 	"slipway/runtime/logfmt"
 )
 
@@ -44,10 +45,7 @@ func (s *Store) Keep(policies map[api.AppName]api.LogPolicy) error {
 	}
 	doc, err := json.Marshal(policies)
 	if err == nil {
-		err = os.WriteFile(s.policiesFile()+".new", doc, 0o640)
-	}
-	if err == nil {
-		err = os.Rename(s.policiesFile()+".new", s.policiesFile())
+		err = durable.WriteFile(s.policiesFile(), doc)
 	}
 	entries, listed := os.ReadDir(s.root)
 	err = errors.Join(err, listed)
