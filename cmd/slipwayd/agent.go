@@ -19,6 +19,8 @@ import (
 	"slipway/agent/router"
 	"slipway/api"
 	"slipway/cmd/slipwayd/daemon"
+	"slipway/internal/damage"
+	"slipway/internal/durable"
 	"slipway/internal/history"
 )
 
@@ -27,6 +29,7 @@ type agentFlags struct {
 	containerd string
 	runtime    string
 	addr, host string
+	lostAddr   string // --node-addr, if followServer has replaced it
 	metrics    string
 	direct     string
 	wireGuard  string
@@ -95,8 +98,8 @@ func agentCommand() *cobra.Command {
 		Long: `Run a node: it starts the processes that the rack places on this machine, and routes requests to them. The
 package runs it as the service slipway-agent, with the flags in /etc/slipway/agent.env.
 
-A node joins its rack with --join and --token-file. Afterwards it needs neither. If its certificate has expired,
-empty the directory "machine" in its data directory and join it again: it keeps its ID and its volumes.`,
+A node joins its rack with --join and --token-file. Afterwards it needs neither. If its certificate has expired or is
+damaged, it gets a new one from the server on its machine, or else with these flags. It keeps its ID and its volumes.`,
 		Example: "  slipwayd agent --join 192.0.2.1:7420 --token-file join-agent.token --node-addr 192.0.2.11",
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if err := f.check(); err != nil {
@@ -114,6 +117,9 @@ empty the directory "machine" in its data directory and join it again: it keeps 
 				return err
 			}
 			releaseBallast(p, log)
+			if err := f.followServer(cmd.Context(), p, log); err != nil {
+				return err
+			}
 			own := keepOwnLines(p.logs(), log)
 			return own.during(func() error { return runAgent(cmd.Context(), p, f, j, own.of("agent")) })
 		},
@@ -139,16 +145,25 @@ func runAgent(ctx context.Context, p paths, f agentFlags, j joinFlags, log *slog
 	if err != nil {
 		return err
 	}
-	m, err := joinRack(ctx, p, f, j, cloud.id(), log)
-	if err != nil {
+	repairs := damage.NewRepairs(log)
+	if err := repairFiles(p, repairs); err != nil {
+		return err
+	}
+	m := &member{dir: p.data("machine"), paths: p, joining: j, hosts: nodeHosts(f), repairs: repairs, log: log}
+	if err := m.enter(ctx, cloud.id()); err != nil {
 		return err
 	}
 	defer m.conn.Close()
-	err = runNode(ctx, m, p, f, j, cloud, log)
+	// The first two also run while the node starts, which may need a server.
+	group, running := errgroup.WithContext(ctx)
+	group.Go(func() error { return m.identity.KeepFresh(running, m.renew, m.logRenewError) })
+	group.Go(func() error { return watchServer(running, p, m.localAddr, f.lostAddr) })
+	group.Go(func() error { return runNode(running, m, p, f, j, cloud, log) })
+	err = group.Wait()
 	if errors.Is(err, errShutDown) {
 		return nil
 	}
-	if err != nil && ctx.Err() == nil {
+	if err != nil && ctx.Err() == nil && !errors.Is(err, errRestart) {
 		m.report(ctx, f, err)
 	}
 	return err
@@ -158,11 +173,14 @@ func runAgent(ctx context.Context, p paths, f agentFlags, j joinFlags, log *slog
 func runNode(
 	ctx context.Context, m *member, p paths, f agentFlags, j joinFlags, cloud *cloud, log *slog.Logger,
 ) error {
-	engine, err := openEngine(ctx, p, f, m.dir, log)
+	engine, err := openEngine(ctx, p, f, m.dir, m.repairs, log)
 	if err != nil {
 		return err
 	}
 	defer engine.Close()
+	if err := engine.endForgotten(ctx, p, log); err != nil {
+		return err
+	}
 	if err := stickyKey(p); err != nil {
 		return err
 	}
@@ -185,7 +203,7 @@ func runNode(
 		RouterPeers: proxy.Peers, RouterRequests: proxy.TakeRequests,
 		WireGuard:   network.WireGuard{Addr: tunnel, Process: wireGuardProcess{p}},
 		RouterCalls: proxy.TakeCalls, RouterFailure: func() string { return daemon.Failure(p.routerLog()) },
-		Leases: guardedLeases(p, api.NodeID(m.identity.Name().ID)),
+		Leases: guardedLeases(p, api.NodeID(m.identity.Name().ID)), Repairs: m.repairs,
 		Attaching: func() {
 			if err := standInDaemon(p).Stop(ctx, time.Second); err != nil {
 				log.Warn("the stand-in of this node does not end", "err", err)
@@ -220,7 +238,7 @@ func runNode(
 	if engine.own != nil {
 		group.Go(func() error { return engine.own.Supervise(ctx, log) })
 	}
-	group.Go(func() error { return m.identity.KeepFresh(ctx, m.renew, m.logRenewError) })
+	group.Go(func() error { return engine.watchDamage(ctx, p, f.containerd) })
 	group.Go(func() error { return m.identity.Follow(ctx, m.conn, m.renew, m.logFollowError) })
 	group.Go(func() error { return node.Run(ctx) })
 	group.Go(func() error { return awaitShutdown(ctx, p, node) })
@@ -246,5 +264,5 @@ func stickyKey(p paths) error {
 	}
 	key := make([]byte, 32)
 	rand.Read(key) // never fails
-	return os.WriteFile(p.data("router.key"), key, 0o600)
+	return durable.WriteFile(p.data("router.key"), key)
 }

@@ -14,6 +14,7 @@ import (
 
 	"slipway/api"
 	"slipway/cmd/slipwayd/daemon"
+	"slipway/internal/damage"
 	"slipway/server"
 )
 
@@ -62,6 +63,9 @@ Ctrl-C ends the process, but containers keep running. To stop these too, use "sl
 				return err
 			}
 			defer unlock()
+			if err := damage.NewRepairs(log).Discard(damage.CheckJSON(p.data(portsFile))); err != nil {
+				return err
+			}
 			if err := choosePorts(cmd, p); err != nil {
 				return err
 			}
@@ -84,6 +88,10 @@ Ctrl-C ends the process, but containers keep running. To stop these too, use "sl
 // dev runs server and agent in one process. They use the same connections as on two machines.
 func dev(ctx context.Context, p paths, s serverFlags, a agentFlags, own *ownLines) error {
 	s.dir, s.bootstrap, s.privileged = p.data("server"), true, a.privileged // no network: the node chooses its own
+	if a.addr == a.host {
+		a.addr = locate(a.addr)
+	}
+	a.host = locate(a.host)
 	config := s.config(own.of("server"))
 	if a.edge.https != 0 {
 		config.HTTPSPort = a.edge.https // in the URLs of services
@@ -101,7 +109,7 @@ func dev(ctx context.Context, p paths, s serverFlags, a agentFlags, own *ownLine
 			return nil
 		}
 		token, err := readToken(p.data("server/" + server.JoinAgentTokenFile))
-		if err != nil {
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // only a new node needs it
 			return err
 		}
 		ready := Ready{

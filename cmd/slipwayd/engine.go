@@ -17,6 +17,7 @@ import (
 	"slipway/api"
 	"slipway/api/machine"
 	"slipway/cmd/slipwayd/daemon"
+	"slipway/internal/damage"
 	"slipway/runtime/containerd"
 )
 
@@ -28,12 +29,17 @@ type nodeEngine struct {
 }
 
 // openEngine connects to containerd, which it starts if the machine has none. identity is the directory of the node's.
-func openEngine(ctx context.Context, p paths, f agentFlags, identity string, log *slog.Logger) (nodeEngine, error) {
+func openEngine(
+	ctx context.Context, p paths, f agentFlags, identity string, repairs *damage.Repairs, log *slog.Logger,
+) (nodeEngine, error) {
 	oci, err := containerd.ChooseRuntime(ctx, f.runtime)
 	if err != nil {
 		return nodeEngine{}, err
 	}
 	log.Info("runtime chosen", "program", cmp.Or(oci, "runc"))
+	if err := repairEngine(ctx, p, f.containerd, repairs); err != nil {
+		return nodeEngine{}, err
+	}
 	socket, own, err := ensureContainerd(ctx, p, f.containerd, log)
 	if err != nil {
 		return nodeEngine{}, err

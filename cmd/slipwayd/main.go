@@ -18,6 +18,7 @@ import (
 	"slipway/cmd/slipwayd/check"
 	"slipway/cmd/slipwayd/upload"
 	"slipway/internal/writebehind"
+	"slipway/server"
 )
 
 // version is set by the linker.
@@ -29,6 +30,9 @@ func main() {
 	defer stop()
 	if err := run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr); err != nil {
 		fmt.Fprintln(os.Stderr, "slipwayd:", err)
+		if ctx.Err() == nil && (errors.Is(err, errRestart) || errors.Is(err, server.ErrMoved)) {
+			fmt.Fprintln(os.Stderr, "slipwayd: restart:", restart())
+		}
 		stop()
 		os.Exit(exitCode(err))
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"os"
@@ -19,6 +20,7 @@ import (
 	"slipway/api/client"
 	"slipway/api/machine"
 	"slipway/api/pb"
+	"slipway/internal/damage"
 )
 
 // member is a node as a member of its rack: its identity, and its connection to the servers.
@@ -29,6 +31,12 @@ type member struct {
 	hosts    []string
 	log      *slog.Logger
 
+	paths     paths
+	joining   joinFlags
+	proof     string // the node's secret; "" if its store is new
+	localAddr string // of the server on this machine when conn was prepared; "" for none
+	repairs   *damage.Repairs
+
 	mu   sync.Mutex
 	rack machine.Rack
 }
@@ -36,33 +44,37 @@ type member struct {
 // joinRetry is the wait before the next attempt to join.
 const joinRetry = 2 * time.Second
 
-// joinRack returns this machine as a member of its rack. If it is not one yet, it joins with an ID, and retries until
-// a server answers. A machine that has been a node joins under the ID of that node.
-func joinRack(
-	ctx context.Context, p paths, f agentFlags, j joinFlags, id api.NodeID, log *slog.Logger,
-) (*member, error) {
-	m := &member{dir: p.data("machine"), hosts: nodeHosts(f), log: log}
-	was, proof, err := agent.StoredNode(p.data("node"))
+// enter makes this machine a member of its rack. If it is not one yet, it joins with an ID, and retries until a server
+// answers. A machine that has been a node keeps the ID of that node.
+func (m *member) enter(ctx context.Context, id api.NodeID) error {
+	was, proof, err := agent.StoredNode(m.paths.data("node"))
 	if err != nil {
-		return nil, err
+		return err
 	}
+	m.proof = proof
 	m.identity, err = machine.Open(m.dir)
 	// An older version has given such a machine the certificate of a new node.
 	foreign := err == nil && was != "" && m.identity.Name().ID != string(was)
+	damaged := errors.Is(err, machine.ErrDamaged)
+	was = cmp.Or(was, m.notedID())
 	switch {
-	case api.CodeOf(err) != api.CodeNotFound && !foreign:
-	case len(j.servers) > 0:
-		err = m.join(ctx, j, cmp.Or(was, id), proof)
+	case api.CodeOf(err) != api.CodeNotFound && !foreign && !(damaged && was != ""):
 	case was != "":
-		err = api.Errorf(api.CodeInvalid, "this machine is node %s, and has no certificate for it; "+
-			"use --join HOST:PORT and --token-file FILE: it keeps its ID and its volumes", was)
+		err = m.replaceIdentity(ctx, was)
+	case len(m.joining.servers) > 0:
+		err = m.retry(ctx, func() error { return m.join(ctx, id) })
 	default:
 		err = api.Errorf(api.CodeInvalid, "this machine is not part of a rack; use --join HOST:PORT and --token-file FILE")
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return m, m.connect(j.servers)
+	if err := errors.Join(m.identity.Reload(), m.restoreRack(ctx)); err != nil {
+		return err
+	}
+	m.noteID()
+	m.localAddr = m.paths.localServerAddr()
+	return m.connect(m.joining.servers)
 }
 
 // openMember returns a machine that has joined, beside its agent.
@@ -80,6 +92,9 @@ func (m *member) connect(more []string) (err error) {
 		return err
 	}
 	addrs := m.rack.Grpc()
+	if m.localAddr != "" && !slices.Contains(addrs, m.localAddr) { // it has moved
+		addrs = slices.Insert(addrs, 0, m.localAddr)
+	}
 	for _, a := range more {
 		if !slices.Contains(addrs, a) {
 			addrs = append(addrs, a)
@@ -93,24 +108,28 @@ func (m *member) connect(more []string) (err error) {
 	return err
 }
 
-// join retries until a server answers. A refusal is final.
-func (m *member) join(ctx context.Context, j joinFlags, id api.NodeID, proof string) error {
+// join asks each server once to admit the node with the join token, and stores its identity.
+func (m *member) join(ctx context.Context, id api.NodeID) error {
+	identity, reply, err := machine.Join(ctx, m.dir, machine.Joining{
+		Servers: m.joining.servers, Token: m.joining.token,
+		Request: &pb.JoinRequest{Role: machine.RoleAgent, Id: string(id), Host: m.hosts, Proof: m.proof},
+		Taken: func(reply *pb.JoinReply) error {
+			if err := os.MkdirAll(m.dir, 0o700); err != nil {
+				return err
+			}
+			return machine.Rack{Name: reply.Rack, Servers: machine.Addresses(reply.Servers)}.Keep(m.dir)
+		},
+	})
+	if err == nil {
+		m.log.Info("joined", "rack", reply.Rack, "node", identity.Name().ID)
+	}
+	return err
+}
+
+// retry repeats an attempt until a server answers. A refusal is final.
+func (m *member) retry(ctx context.Context, attempt func() error) error {
 	for {
-		identity, reply, err := machine.Join(ctx, m.dir, machine.Joining{
-			Servers: j.servers, Token: j.token,
-			Request: &pb.JoinRequest{Role: machine.RoleAgent, Id: string(id), Host: m.hosts, Proof: proof},
-			Taken: func(reply *pb.JoinReply) error {
-				if err := os.MkdirAll(m.dir, 0o700); err != nil {
-					return err
-				}
-				return machine.Rack{Name: reply.Rack, Servers: machine.Addresses(reply.Servers)}.Keep(m.dir)
-			},
-		})
-		if err == nil {
-			m.log.Info("joined", "rack", reply.Rack, "node", identity.Name().ID)
-			m.identity = identity
-			return nil
-		}
+		err := attempt()
 		if code := api.CodeOf(err); code != api.CodeUnavailable && code != api.CodeNotLeader || ctx.Err() != nil {
 			return err
 		}
@@ -156,6 +175,9 @@ func (m *member) setServers(s *pb.Servers) {
 // renew gets a new certificate and uses it for new connections. It closes the old ones if a CA is no longer
 // trusted.
 func (m *member) renew(ctx context.Context) error {
+	if !m.identity.Valid(time.Now()) && (m.paths.hasServer() || m.hasToken() && m.proof != "") {
+		return m.replaceInvalid(ctx)
+	}
 	_, before := m.identity.Holds()
 	if err := m.identity.Renew(ctx, m.conn, m.hosts); err != nil {
 		return err

@@ -94,6 +94,9 @@ back, the rack refuses them: empty their data directories and join them again.
 If several servers have survived, stop them all, and run this command with --compare on each. Recover the one
 with the highest term, and among those the one with the highest entry.
 
+This also repairs the only server of a rack if its log is damaged. The rack keeps all changes up to the first one
+that cannot be read, and the damaged files are set aside.
+
 With the package, --dir is /var/lib/slipway/server.`,
 		Example: "  slipwayd recover --survivor --dir /var/lib/slipway/server --advertise 192.0.2.2",
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -114,6 +117,10 @@ With the package, --dir is /var/lib/slipway/server.`,
 			done, err := server.Recover(f.config(slog.New(slog.DiscardHandler)))
 			if err != nil {
 				return err
+			}
+			if done.SetAside != "" {
+				fmt.Fprintf(cmd.OutOrStdout(), "The damaged log is now in %s. The latest changes may be lost: "+
+					"after the start, check slipway events --all and slipway status.\n", done.SetAside)
 			}
 			fmt.Fprintf(cmd.OutOrStdout(),
 				"Rack %s continues from entry %d with this server alone. Start slipwayd, then join other servers.\n", done.Rack,

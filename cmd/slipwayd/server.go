@@ -218,7 +218,7 @@ func (f *serverFlags) config(log *slog.Logger) server.Config {
 		Dir: f.dir, Bootstrap: f.bootstrap, Join: f.join, Rack: f.rack, Domain: f.domain,
 		HTTPPort: f.httpPort, HTTPSPort: f.httpsPort,
 		Network: f.network, GRPCAddr: f.grpcAddr, HTTPAddr: f.httpAddr, RaftAddr: f.raftAddr,
-		GossipAddr: f.gossip, ClientHost: f.clientHost, Version: version,
+		GossipAddr: f.gossip, ClientHost: f.clientHost, Locate: locate, Version: version,
 		CertificateLife: f.certificates, AllowPrivileged: f.privileged, Resolver: f.resolver,
 		PoolPrograms: f.poolPrograms, StorePrograms: f.storePrograms, Manual: docs.Manual,
 		KMSKey: f.kmsKey, Log: log, Died: exitNow, ReadUpload: upload.Read,

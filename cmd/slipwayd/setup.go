@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/vishvananda/netlink"
 	"golang.org/x/net/idna"
 
 	"slipway/api"
@@ -118,11 +117,11 @@ func (s *setup) checkMachine() error {
 		return api.Errorf(api.CodeDenied, "this command starts services: run it as root")
 	}
 	if s.address == "" {
-		routes, err := netlink.RouteGet([]byte{192, 0, 2, 1}) // a documentation address (RFC 5737)
-		if err != nil || len(routes) == 0 || routes[0].Src == nil {
+		addr, ok := defaultAddress()
+		if !ok {
 			return api.Errorf(api.CodeInvalid, "this machine has no address with a route to others; name one with --address")
 		}
-		s.address = routes[0].Src.String()
+		s.address = addr.String()
 	}
 	return nil
 }

@@ -96,13 +96,16 @@ func TestMachinesReturnAfterTheirCertificatesHaveExpired(t *testing.T) {
 			last = until
 		}
 	}
-	time.Sleep(time.Until(last) + time.Second) // until all have expired
+	time.Sleep(time.Until(last) + time.Second)                   // until all have expired
+	r.must(os.WriteFile(r.File("join-agent.token"), nil, 0o600)) // with a token, the node would need no help either
 	logged := len(node.Output())
 	for _, p := range r.Parts() {
 		r.must(p.PowerOn())
 	}
 	r.logs(node, logged, "and let it join again")
-	r.joinAgain(node)
+	r.newJoinToken("agent")
+	node.Stop()
+	r.must(node.Start())
 	r.Settle()
 	r.hasNote()
 	if now := r.theNode(); now.ID != before.ID {
