@@ -234,7 +234,7 @@ func TestOneMachineRepairsBesideItsContainers(t *testing.T) {
 		spoil.Truncated.File(t, filepath.Join(m.data, file))
 	}
 	m.must(dev.Start())
-	m.says(allEvents, "agent.db is damaged", "has lost its record")
+	m.says(allEvents, "agent.db is damaged", "new agent.db")
 	m.serves("agent.db was truncated")
 
 	// containerd crashes when it next reads the file.
