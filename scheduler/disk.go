@@ -7,8 +7,8 @@ import "slipway/api"
 // there, if no other node takes it. Without the last one, a reboot would end all apps of a rack of one machine.
 // Such a rack also needs to try and restore backups, so these may use the free space beside their database.
 //
-// If all nodes of a pool are nearly full, waiting for another one cannot help. They then take any process for as long
-// as they have real space left, so that users can still roll back, clean up with a one-off, or deploy a fix.
+// If all nodes of a pool are nearly full and it cannot grow, waiting cannot help. They then take any process for as
+// long as they have real space left, so that users can still roll back, clean up with a one-off, or deploy a fix.
 
 // diskFull is the refusal of such a node. It is the last one that is checked, so the node suits in all other ways.
 var diskFull = refusal{badStatus, "short of free disk space"}
@@ -29,7 +29,7 @@ func (s *search) minds(i int32) bool {
 func (s *search) usesLastSpace(i int32) bool {
 	n := s.c.nodes[i]
 	return s.q.urgent > 0 && s.c.table[i].diskFull && n != nil && !n.DiskAtLeast(api.DiskFull) &&
-		n.Disk.Free > s.q.ask.Disk && !s.hasDiskSpace(n.Pool)
+		n.Disk.Free > s.q.ask.Disk && !s.hasDiskSpace(n.Pool) && (s.q.state == nil || !s.q.state.CanGrow(n.Pool))
 }
 
 // hasDiskSpace reports whether a pool has a ready node that is not nearly full.

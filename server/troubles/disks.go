@@ -24,7 +24,7 @@ func (s *search) disks() {
 			Next: []string{diskCommand, command("", "nodes", "info", string(n.ID))}, Advice: diskAdvice,
 		}
 		if t.Urgent {
-			t.Evidence = append(t.Evidence, "the node gets no new processes")
+			t.Evidence = append(t.Evidence, "new processes go to other nodes, if any has space")
 		}
 		s.add(t)
 	}
