@@ -17,7 +17,7 @@ type Plan struct {
 	Pending map[ProcessID]string `json:"-"`
 	// Left lists services that were not examined, because the plan was already large enough.
 	Left []ServiceKey `json:"-"`
-	// BackingOff lists services that keep the room of a crashed copy. The next plan must examine them too.
+	// BackingOff lists services that keep the room of a crashed or restarting copy. The next plan must examine them too.
 	BackingOff []ServiceKey `json:"-"`
 	// Overcommits means that some of the placed processes do not fit on their nodes with their full sizes.
 	Overcommits bool `json:"-"`

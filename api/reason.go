@@ -38,6 +38,8 @@ const (
 	ReasonTasksGiveWay Reason = "tasks_give_way"
 	// ReasonRestarts is for copies that wait for the end of the one before, or of a pause.
 	ReasonRestarts Reason = "restarts"
+	// ReasonRoomSoon is for copies on a full node that wait for their turn, or for other copies to be measured.
+	ReasonRoomSoon Reason = "room_soon"
 	// ReasonDiffers is for a resource at AWS whose options are not those of the manifest, and ReasonAWS for any other
 	// problem there.
 	ReasonDiffers Reason = "differs"

@@ -84,6 +84,8 @@ type ServiceInfo struct {
 	Min     int        `json:"min,omitempty"`
 	Max     int        `json:"max,omitempty"`
 	Waiting string     `json:"waiting,omitempty"`
+	// Reason is that of Waiting, if a decision depends on it.
+	Reason Reason `json:"reason,omitempty"`
 	// Certificate is the ID of the certificate that clients get for the first domain; "" if there is none.
 	Certificate string `json:"certificate,omitempty"`
 	// Targets are what autoscaling follows; nil for nothing.

@@ -56,6 +56,9 @@ func newReasons(ask api.Amount) *reasons {
 func (s *search) why() *reasons {
 	r := s.refusals()
 	r.advice = s.advice(r)
+	if r.advice != "" && (s.behind != "" || s.guesses && s.use.need.Memory != s.q.ask.Memory) {
+		r.reason = api.ReasonRoomSoon
+	}
 	return r
 }
 
@@ -190,6 +193,9 @@ func (r *reasons) merge(o *reasons, n int) {
 	}
 	r.ask, r.largest, r.prefix, r.hints = o.ask, o.largest, o.prefix, o.hints
 	r.advice = cmp.Or(o.advice, r.advice)
+	if o.reason == api.ReasonRoomSoon {
+		r.reason = cmp.Or(r.reason, o.reason)
+	}
 }
 
 // sentence returns the reasons for users, the most frequent first: "1 waiting: not enough memory on 3 nodes (needs 512

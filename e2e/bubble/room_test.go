@@ -160,3 +160,19 @@ func TestJobsAndSharedVolumesOnACrowdedNode(t *testing.T) {
 			"    volumes: [files:/files]\n  worker: {image: app, volumes: ['files:/files']}\n"))
 	})
 }
+
+// TestARestartWaitsForItsTurn: the command gives up after seconds if there is no room, but a turn will come.
+func TestARestartWaitsForItsTurn(t *testing.T) {
+	onCrowdedNode(t, func(r *rack, _ *machine) {
+		text := strings.Replace(unsizedApp, "VERSION=one", "BOOT=15s", 1) + "    scale: {memory: 768}\n"
+		succeeded(r, r.deploy("shop", text))
+		succeeded(r, r.deploy("blog", text))
+		r.must(nil, r.Restart(r.ctx, "blog", "web"))
+		time.Sleep(time.Second) // virtual; the new copy of blog has the turn
+		began := time.Now()
+		r.types("slipway restart web -a shop", "OK")
+		if took := time.Since(began); took < 25*time.Second {
+			t.Errorf("the restart took only %s, so it did not wait for its turn", took)
+		}
+	})
+}

@@ -260,6 +260,7 @@ func serviceInfo(v *state.View, app api.AppName, r *api.Release, spec *api.Servi
 	}
 	if service, ok := v.Service(key); ok {
 		info.Override, info.Waiting = service.Override, service.Waiting
+		info.Reason = service.Reason
 		if follows {
 			info.Auto = service.Auto
 		}

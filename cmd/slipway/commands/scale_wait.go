@@ -76,7 +76,7 @@ func (s CLI) unconverged(
 		if only != "" && v.Name != only {
 			continue
 		}
-		if leaving[v.Name] { // its successor only waits for its turn
+		if leaving[v.Name] || v.Reason == api.ReasonRoomSoon { // its successor only waits for its turn
 			services[i].Waiting = ""
 		}
 		if stays[v.Name] || v.Ready != v.Count || live[v.Name] != v.Count {
