@@ -10,6 +10,7 @@ import (
 	"slipway/agent/fingerprint"
 	"slipway/agent/memory"
 	"slipway/api"
+	"slipway/internal/room"
 	"slipway/runtime"
 )
 
@@ -61,9 +62,9 @@ func (a *Agent) memoryUsers(ctx context.Context) (users []memory.User) {
 	return users
 }
 
-// guaranteedMemory returns the memory that the scheduler has set aside for a process.
+// guaranteedMemory returns the memory that the scheduler has set aside for a process. A default size is shared.
 func guaranteedMemory(a *api.Assignment) api.Bytes {
-	return a.Ask.Memory
+	return room.Written(a.Ask, room.DefaultsIn(&a.Spec, a.Ask)).Memory
 }
 
 // reserveForServer raises the reserved memory of a node that has shared its machine with a server since its first
