@@ -18,8 +18,8 @@ import (
 	"slipway/internal/space"
 )
 
-// How much of the disk must stay free. A proof must not make it nearly full, as data that are needed may.
-const spareForProof, spareForData = space.NearlyFull, space.Full
+// How much of the disk must stay free. Only live data may use the reserve.
+const spareForProof, spareForData = space.Reserve, space.Full
 
 // stagedName is that of the directory into which stage unpacks.
 const stagedName = "files"

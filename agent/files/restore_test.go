@@ -90,9 +90,9 @@ func TestADamagedListWritesNothingOutside(t *testing.T) {
 	}
 }
 
-// TestALargeDiskNeedsNoTenth: a backup is proved on any disk that does not become nearly full.
+// TestALargeDiskNeedsNoTenth: a backup is proved on any disk whose reserve stays free.
 func TestALargeDiskNeedsNoTenth(t *testing.T) {
-	for disk, want := range map[api.Bytes]api.Bytes{20 * api.GiB: 2 * api.GiB, 4000 * api.GiB: 5 * api.GiB} {
+	for disk, want := range map[api.Bytes]api.Bytes{20 * api.GiB: api.GiB, 4000 * api.GiB: 2560 * api.MiB} {
 		if got := (space.Disk{Size: disk}).At(spareForProof); got != want {
 			t.Errorf("a disk of %s keeps %s free, want %s", disk, got, want)
 		}
