@@ -69,10 +69,10 @@ func unwantedHistory(v *state.View, uses []api.DiskUse) (all []api.DeletedData) 
 			})
 		}
 		for _, r := range v.Volumes(u.App) {
-			if spec, ok := v.SpecAt(r.Key()); ok && spec.History != 0 && spec.HistoryDays() == 0 {
+			if spec, ok := v.SpecAt(r.Key()); ok && api.HasArchive(spec.Resource) && spec.HistoryDays() == 0 {
 				all = append(all, api.DeletedData{
 					ID: "history/" + string(r.ID), App: r.App,
-					Summary: fmt.Sprintf("any remaining history of %s in app %s, which has history: 0", r.Name(), r.App),
+					Summary: fmt.Sprintf("any remaining history of %s in app %s, where it is turned off", r.Name(), r.App),
 				})
 			}
 		}
