@@ -199,7 +199,7 @@ func TestAGrowingDiskIsReportedDaysAhead(t *testing.T) {
 		if got := d.trouble("disk/", "growing"); got.Urgent || !strings.Contains(got.Summary, "within 4 days") {
 			t.Errorf("%+v", got)
 		}
-		d.leave(80*api.MiB, 20*time.Minute)
+		d.leave(80*api.MiB, 65*time.Minute)
 		quiet("after data was deleted")
 	})
 }

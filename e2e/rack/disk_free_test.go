@@ -23,7 +23,7 @@ func TestAnAdminFreesAFullDisk(t *testing.T) {
 	rand.Read(data)
 	file := t.TempDir() + "/upload"
 	writeFile(t, file, string(data))
-	r.Must("cp", file, ids(r.settled("shop", 1))+":/data/upload", "-a", "shop")
+	r.Must("cp", file, string(r.settled("shop", 1)[0].ID)+":/data/upload", "-a", "shop")
 	r.Must("volumes", "backup", "-a", "shop")
 	records, err := r.VolumeRecords(t.Context(), "shop")
 	if err != nil {

@@ -50,9 +50,7 @@ func (b *ballast) fill() {
 		if err != nil && !errors.Is(err, syscall.ENOSPC) {
 			b.rack.T.Fatal(err)
 		}
-		if err == nil {
-			b.size += free
-		}
+		b.size += free // also after an error: ext4 keeps the part that it could allocate
 		return fmt.Sprint(free, " bytes are free"), false
 	})
 }

@@ -27,7 +27,7 @@ func (f *fakeRack) GetDisks(context.Context, *pb.DisksRequest) (*pb.Document, er
 }
 
 func TestOnlyAdminsSeeTheDisks(t *testing.T) {
-	u, f := newUser(t)
+	u, _ := newUser(t)
 	page := u.get("nodes?wait=1").Body.String()
 	for _, want := range []string{"11 GiB of 40 GiB free", "build-cache", "roomy", "node three is down"} {
 		var found bool
@@ -35,7 +35,7 @@ func TestOnlyAdminsSeeTheDisks(t *testing.T) {
 			t.Fatalf("%q is missing or out of order", want)
 		}
 	}
-	f.viewer = true
+	u.secret = "viewer"
 	if page := u.get("nodes?wait=1").Body.String(); strings.Contains(page, "Disks") {
 		t.Errorf("a viewer sees:\n%s", page)
 	}

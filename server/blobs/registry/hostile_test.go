@@ -271,7 +271,7 @@ func TestGCKeepsWhatAPushWasToldOf(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := &gcRun{Registry: r.Registry, now: time.Now()}
+	g := &gcRun{Registry: r.Registry, now: time.Now(), grace: r.config.Grace}
 	if err := g.markAll(t.Context(), func(string) map[string]bool { return map[string]bool{} }); err != nil {
 		t.Fatal(err)
 	}
