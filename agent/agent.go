@@ -163,6 +163,8 @@ type Agent struct {
 	given     map[string]uint64 // versions of the table's certificates that the router has, by ID; as certified
 	// sessionTable is the version of the servers' newest route table; nil while the agent has no session.
 	sessionTable atomic.Pointer[uint64]
+	// inventory is in every heartbeat, because a busy server reads only the newest.
+	inventory atomic.Pointer[api.Inventory]
 
 	meter   *meter
 	spawned sync.WaitGroup

@@ -41,6 +41,7 @@ func (a *Agent) heartbeat() api.Heartbeat {
 	if len(a.reaches) > 0 {
 		beat.Reaches = new(a.reaches)
 	}
+	beat.Inventory = a.inventory.Load()
 	beat.Conditions = a.conditions.list()
 	if a.disk != nil {
 		beat.Disk, beat.VolumesPending = new(*a.disk), a.oversized == nil

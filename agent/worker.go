@@ -161,6 +161,7 @@ func (w *worker) send(ctx context.Context, stream pb.Agents_AttachClient, every 
 	if err := w.beat(stream); err != nil {
 		return err
 	}
+	defer w.agent.inventory.Store(nil) // the next session must not begin with an outdated one
 	inventories := make(chan *api.Inventory, 1)
 	go w.agent.takeInventory(ctx, inventories)
 	for {
@@ -194,9 +195,8 @@ func (w *worker) send(ctx context.Context, stream pb.Agents_AttachClient, every 
 				return err
 			}
 		case inventory := <-inventories:
-			beat := w.agent.heartbeat()
-			beat.Inventory = inventory
-			if err := stream.Send(&pb.AgentMessage{Kind: &pb.AgentMessage_Heartbeat{Heartbeat: pb.Marshal(beat)}}); err != nil {
+			w.agent.inventory.Store(inventory)
+			if err := w.beat(stream); err != nil {
 				return err
 			}
 		case m := <-w.agent.announced:

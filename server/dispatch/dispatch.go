@@ -271,6 +271,8 @@ type session struct {
 	reports pendingReports
 
 	routers routerReport // only for the goroutine that stores the reports
+	// inventory is the last one that was stored, by the same goroutine.
+	inventory *api.Inventory
 }
 
 // routerReport is what was last proposed about a node's router.
@@ -375,7 +377,7 @@ func (s *Server) heartbeat(ctx context.Context, c *session, doc []byte) error {
 		s.recordDisk(ctx, c.node, beat)
 		s.recordConditions(ctx, c.node, beat.Conditions)
 		s.recordWireGuard(ctx, c.node, beat.WireGuard)
-		s.recordInventory(ctx, c.node, beat.Inventory)
+		s.recordInventory(ctx, c, beat.Inventory)
 		s.recordPaths(ctx, c.node, beat.Paths)
 		err = s.recordEdge(ctx, c.node, beat.Edge)
 	}

@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"context"
+	"reflect"
 	"slices"
 
 	"slipway/api"
@@ -13,13 +14,17 @@ import (
 const unownedMax = 50
 
 // recordInventory stores a node's new repairs, and which of its volumes have no owner. An error does not end the
-// session, and the next session reports both again.
-func (s *Server) recordInventory(ctx context.Context, node api.NodeID, found *api.Inventory) {
-	v := s.cfg.Store.View()
+// session, and the next heartbeat reports both again.
+func (s *Server) recordInventory(ctx context.Context, c *session, found *api.Inventory) {
+	v, node := s.cfg.Store.View(), c.node
 	n, known := v.Node(node)
 	if found == nil || !known || v.Format() < state.FormatV05 {
 		return
 	}
+	if reflect.DeepEqual(found, c.inventory) {
+		return // it may list volumes that the rack has deleted since
+	}
+	c.inventory = found
 	var news []state.Command
 	if repairs := state.NewRepairs(n, found.Repairs); len(repairs) > 0 {
 		news = append(news, state.RecordRepairs{Node: node, Repairs: repairs})
@@ -30,6 +35,7 @@ func (s *Server) recordInventory(ctx context.Context, node api.NodeID, found *ap
 	}
 	for _, command := range news {
 		if err := term.Tell(ctx, s.cfg.Store, s.entry(node, command)); err != nil && ctx.Err() == nil {
+			c.inventory = nil
 			s.cfg.Log.Warn("inventory of a node not stored", "node", node, "err", err)
 		}
 	}
