@@ -92,8 +92,12 @@ var expiredSession = regexp.MustCompile(`session ended.*has expired`)
 func (m *machine) backUp(a *app) api.BackupID {
 	expiries := func() int { return len(expiredSession.FindAllString(m.Rack.Nodes()[0].Output(), -1)) }
 	before := expiries()
-	backup, err := m.BackUp(m.T.Context(), api.AppName(a.name), "database")
-	check(m.T, err)
+	var backup api.Backup
+	m.Await("start of a backup", time.Minute, func() (string, bool) { // one of the rack's own may be running
+		var err error
+		backup, err = m.BackUp(m.T.Context(), api.AppName(a.name), "database")
+		return fmt.Sprint(err), err == nil
+	})
 	m.Await("end of the backup", 2*time.Minute, func() (string, bool) {
 		all, err := m.Backups(m.T.Context(), backup.App)
 		for _, b := range all {

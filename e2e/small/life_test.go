@@ -163,6 +163,7 @@ func (l *life) wrongClock() {
 	time.Sleep(40 * time.Second) // the length of the fault
 	l.addRows()
 	check(l.T, programs.SetClock(l.bin, 0))
+	time.Sleep(15 * time.Second) // a jump of the clock may still end the agent's connection at its next keepalive
 	l.Settle()
 }
 
