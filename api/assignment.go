@@ -97,7 +97,7 @@ type Heartbeat struct {
 	VolumesPending bool  `json:"volumes_pending,omitempty"`
 	// Edge is nil while the agent does not know it yet.
 	Edge *EdgeReport `json:"edge,omitempty"`
-	// Inventory is sent once in each session, and whenever it changes.
+	// Inventory is nil until the agent has taken it in this session.
 	Inventory *Inventory `json:"inventory,omitempty"`
 	// WireGuard is nil if the agent has none.
 	WireGuard *WireGuard `json:"wireguard,omitempty"`
