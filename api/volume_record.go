@@ -102,6 +102,9 @@ type Generation struct {
 	Created   time.Time `json:"created"`
 	// Since is when it last replaced another generation; zero if it never has.
 	Since time.Time `json:"since,omitzero"`
+	// Order replaces Since where generations are compared. It is set only if a wrong clock has given an earlier
+	// generation a later time.
+	Order time.Time `json:"order,omitzero" since:"14"`
 	// Backup is the backup that it was filled from; "" if it began empty.
 	Backup BackupID `json:"backup,omitempty"`
 	// Moment is the time to which the WAL after that backup was replayed; zero if it was not a base backup.
@@ -295,4 +298,12 @@ type VolumeState struct {
 	Since time.Time `json:"since,omitzero"`
 	// First is the directory of the first generation. It tells the app from others that had its name.
 	First string `json:"first,omitempty"`
+}
+
+// Rank returns a time that is later than that of every generation which came into use before this one.
+func (g Generation) Rank() time.Time {
+	if g.Order.IsZero() {
+		return g.Since
+	}
+	return g.Order
 }

@@ -137,8 +137,8 @@ func (cmd AddStandby) change(c *change, r *api.VolumeRecord) *api.Error {
 	if r.Replication == nil {
 		r.Replication = &api.Replication{Revision: 1, Primary: p.ID, Served: p.ID, Since: c.at}
 	}
-	g := c.nextGeneration(r, cmd.Suffix)
-	g.Node, g.NodeName, g.Since, g.Used = cmd.Node, c.NodeName(cmd.Node), c.at, r.Current.Used
+	g := c.inUseFromNow(r, c.nextGeneration(r, cmd.Suffix))
+	g.Node, g.NodeName, g.Used = cmd.Node, c.NodeName(cmd.Node), r.Current.Used
 	r.Standbys = append(r.Standbys, api.Standby{Generation: g, Status: api.StandbyCloning})
 	r.Replication.Revision++ // the primary keeps WAL for it
 	c.event("standby.added", r.App, r.Name(), "on node "+g.NodeName)

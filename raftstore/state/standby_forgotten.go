@@ -70,8 +70,7 @@ func (c *change) adoptNewest(r *api.VolumeRecord) {
 	for _, s := range slices.Backward(slices.Clone(r.Standbys)) {
 		c.dismiss(r, s.Number, true, reason)
 	}
-	r.Current = newest.Generation
-	r.Current.Since = c.at
+	r.Current = c.inUseFromNow(r, newest.Generation)
 	c.setSafe(r, false)
 	x.Revision, x.Primary, x.Served, x.Switch, x.Aborted = x.Revision+1, "", "", nil, time.Time{}
 	x.Problem, x.Reason, x.Sick, x.Refusing = "", "", nil, false

@@ -122,8 +122,7 @@ func (cmd PromoteStandby) change(c *change, r *api.VolumeRecord) *api.Error {
 			}
 		}
 	}
-	next.Since = c.at
-	r.Current = next
+	r.Current = c.inUseFromNow(r, next)
 	c.promote(r, p)
 	c.endMoveBySwitch(r)
 	c.event(switchWord(x.Switch)+".done", r.App, r.Name(),

@@ -210,7 +210,7 @@ func Directories(records []*api.VolumeRecord) (all []Directory) {
 // OwnDirectories returns what belongs to one generation alone. The first generations of copies with their own volumes
 // are in the same directory.
 func (v *View) OwnDirectories(r *api.VolumeRecord, g api.Generation) (own []Directory) {
-	whole, since := g.Directory+"/"+string(r.Service), g.Since
+	whole, since := g.Directory+"/"+string(r.Service), g.Rank()
 	if since.IsZero() {
 		since = g.Created
 	}
@@ -334,7 +334,7 @@ func (c *change) recordFor(p *api.Process, spec *api.ServiceSpec) (api.VolumeRec
 	first := c.NewVolume(p, spec)
 	if r != nil { // copies that were placed together can be on several nodes
 		first.Current.Number, first.Current.Directory, first.Generations = g.Number, g.Directory, g.Number
-		first.Current.Since = g.Since
+		first.Current.Since, first.Current.Order = g.Since, g.Order
 	}
 	return first, true
 }

@@ -131,9 +131,24 @@ func (c *change) use(r *api.VolumeRecord, g api.Generation, reason string) {
 		}
 		r.Older = slices.Insert(r.Older, 0, old)
 	}
-	g.Since, g.Until, g.Moved = c.at, time.Time{}, false
-	r.Current = g
+	g.Until, g.Moved = time.Time{}, false
+	r.Current = c.inUseFromNow(r, g)
 	c.saveVolume(*r)
+}
+
+// inUseFromNow dates a generation that comes into use. Nodes refuse one that seems older than another generation, so
+// its rank must be the highest even if the clock has gone back.
+func (c *change) inUseFromNow(r *api.VolumeRecord, g api.Generation) api.Generation {
+	known := append([]api.Generation{g, r.Current}, r.Older...)
+	for _, s := range r.Standbys {
+		known = append(known, s.Generation)
+	}
+	latest := slices.MaxFunc(known, func(a, b api.Generation) int { return a.Rank().Compare(b.Rank()) }).Rank()
+	g.Since, g.Order = c.at, time.Time{}
+	if latest.After(c.at) && c.Format() >= FormatV05 {
+		g.Order = latest.Add(time.Second)
+	}
+	return g
 }
 
 func (c *change) giveUpVolume(cmd GiveUpVolume) *api.Error {

@@ -22,7 +22,7 @@ func addStandby(v *state.View, p *api.Process, a *api.Assignment) {
 		a.Desired = api.DesiredStop // without its own directory, it would get that of the first primary
 		return
 	}
-	a.VolumeState = &api.VolumeState{Since: g.Since, First: firstDirectory(a), Used: g.Used}
+	a.VolumeState = &api.VolumeState{Since: g.Rank(), First: firstDirectory(a), Used: g.Used}
 	a.Volumes = g.Directory
 	status := api.StandbyBehind
 	if s := r.Standby(g.Number); s != nil {

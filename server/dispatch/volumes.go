@@ -17,7 +17,7 @@ func addGeneration(v *state.View, p *api.Process, a *api.Assignment) error {
 	if r == nil && p.Generation > 1 && p.Desired == api.DesiredRun {
 		return api.Errorf(api.CodeNotFound, "generation %d of the volumes of %s is gone", p.Generation, p.Key())
 	}
-	a.VolumeState = &api.VolumeState{Since: g.Since, First: firstDirectory(a)}
+	a.VolumeState = &api.VolumeState{Since: g.Rank(), First: firstDirectory(a)}
 	a.Volumes = cmp.Or(g.Directory, a.Volumes)
 	switch {
 	case fills:
