@@ -25,6 +25,10 @@ const (
 	triesMax   = 3
 )
 
+// settleTime is how long a new leader postpones the backups that are due. If the whole rack was switched off, the state
+// still shows its databases as running until their nodes have registered.
+const settleTime = time.Minute
+
 // Step starts the backups that are due.
 func Step(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command, wake time.Time) {
 	if v.Format() < state.FormatBackups {
@@ -37,6 +41,8 @@ func Step(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command
 			case due.IsZero():
 			case in.Now.Before(due):
 				wake = steps.Sooner(wake, due)
+			case in.Now.Sub(in.Leader).Abs() < settleTime:
+				wake = steps.Sooner(wake, in.Leader.Add(settleTime))
 			default:
 				cmds = append(cmds, state.PutBackup{Backup: api.Backup{
 					ID: in.IDs.Backup(), App: a.Name, Resource: spec.Name.Resource(), Status: api.BackupRunning, Author: "rack",
