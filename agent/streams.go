@@ -63,6 +63,27 @@ func (s *sessions) serveMetrics(open *pb.Open, stream FrameStream) error {
 	return stream.Send(&pb.Frame{Kind: &pb.Frame_Exit{Exit: &pb.Exit{}}})
 }
 
+// streamScope ends a group of streams together. The zero value is ready to use.
+type streamScope struct {
+	ctx    context.Context
+	cancel context.CancelFunc
+}
+
+// context returns the context of the streams that the next call of end will end.
+func (s *streamScope) context(parent context.Context) context.Context {
+	if s.ctx == nil {
+		s.ctx, s.cancel = context.WithCancel(parent)
+	}
+	return s.ctx
+}
+
+func (s *streamScope) end() {
+	if s.ctx != nil {
+		s.cancel()
+		s.ctx = nil
+	}
+}
+
 // open connects to the server for a stream that the server requested, and serves it.
 func (a *Agent) open(ctx context.Context, agents pb.AgentsClient, o *pb.Open) {
 	a.streams.Go(func() {

@@ -47,14 +47,22 @@ type worker struct {
 // run starts a new session whenever one ends, until ctx ends.
 func (w *worker) run(ctx context.Context) {
 	wait := 50 * time.Millisecond
+	var streams streamScope
+	defer streams.end()
 	for ctx.Err() == nil {
 		began := w.agent.now()
-		err := w.session(ctx)
+		err := w.session(ctx, streams.context(ctx))
 		if ctx.Err() != nil {
 			break
 		}
-		if w.agent.now().Sub(began) > redialMax {
+		lasted := w.agent.now().Sub(began) > redialMax
+		if lasted {
 			wait = 50 * time.Millisecond
+		}
+		// The server ends a session when the certificate that began it expires. Backups and shells use the renewed one,
+		// so they continue, unless the next session is refused too.
+		if !lasted || api.CodeOf(err) != api.CodeDenied {
+			streams.end()
 		}
 		w.agent.log.Warn("session ended", "err", err, "retry_in", wait.String())
 		select {
@@ -100,8 +108,9 @@ func (w *worker) register(ctx context.Context, agents pb.AgentsClient, node api.
 	return reply, nil
 }
 
-// session registers the node, attaches, and sends and receives until one of them fails.
-func (w *worker) session(ctx context.Context) error {
+// session registers the node, attaches, and sends and receives until one of them fails. The streams that the server
+// asks for end with the context streams.
+func (w *worker) session(ctx, streams context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	agents := pb.NewAgentsClient(w.conn)
@@ -129,7 +138,7 @@ func (w *worker) session(ctx context.Context) error {
 		defer cancel()
 		sent <- w.send(ctx, stream, time.Duration(reply.HeartbeatMs)*time.Millisecond)
 	}()
-	err = w.receive(ctx, stream, agents)
+	err = w.receive(ctx, streams, stream, agents)
 	cancel()
 	<-sent
 	if err == io.EOF {
@@ -217,7 +226,7 @@ func (w *worker) beat(stream pb.Agents_AttachClient) error {
 }
 
 // receive dispatches the messages of the server.
-func (w *worker) receive(ctx context.Context, stream pb.Agents_AttachClient, agents pb.AgentsClient) error {
+func (w *worker) receive(ctx, streams context.Context, stream pb.Agents_AttachClient, agents pb.AgentsClient) error {
 	defer w.agent.sessionTable.Store(nil)
 	heard := &w.tables
 	for {
@@ -267,7 +276,7 @@ func (w *worker) receive(ctx context.Context, stream pb.Agents_AttachClient, age
 		case *pb.ServerMessage_Acknowledged:
 			w.reports.acknowledge(k.Acknowledged)
 		case *pb.ServerMessage_Open:
-			w.agent.open(ctx, agents, k.Open)
+			w.agent.open(streams, agents, k.Open)
 		}
 	}
 }

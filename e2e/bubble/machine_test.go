@@ -43,6 +43,7 @@ type machine struct {
 	router   *router
 	agent    *agent.Agent // the one that was started last
 	stop     func()       // stops the agent; nil while none runs
+	renew    func() error // renews its certificate, as slipwayd does
 	line     line
 	mounts   sync.Map // of each container that was created, by the ID of its process
 	sick     sync.Map // has the IDs of the processes that fail their health check for now
@@ -53,6 +54,8 @@ type machine struct {
 	removed atomic.Bool
 	// capacity and reserved are what the next agent reports of the machine.
 	capacity, reserved api.Amount
+	// configure changes the configuration of the agent, unless it is nil.
+	configure func(*agent.Config)
 	// memory returns how much a process uses; nil means 1 MiB. Set it before the agent starts.
 	memory   func(*api.Assignment) api.Bytes
 	assigned sync.Map // the assignment of each process that got a network, by its ID
@@ -122,14 +125,18 @@ func (m *machine) startAgent() {
 	if err != nil {
 		m.rack.t.Fatal(err)
 	}
-	a, err := agent.New(agent.Config{
+	cfg := agent.Config{
 		Dir: m.dir, Server: conn, Runtime: guarded{m.engine, m}, Networks: &networks{m: m}, Logs: store, Observer: observer{m, store},
 		Builder: builder{m, store}, Ingress: m.router, Isolation: &m.firewall, Streams: ports{agent.NewStreams(m.engine, store), m.rack.ledger}, Now: time.Now, Log: m.rack.log(m.name),
 		Node: api.Node{
 			ID: m.id, Name: m.name, Version: m.version, Addr: "10.0.0.1", BootID: fmt.Sprint(m.boot),
 			Capacity: m.capacity, Reserved: m.reserved,
 		},
-	})
+	}
+	if m.configure != nil {
+		m.configure(&cfg)
+	}
+	a, err := agent.New(cfg)
 	if err != nil {
 		m.rack.t.Fatal(err)
 	}
@@ -208,6 +215,7 @@ func (m *machine) dial() *client.Conn {
 	if err != nil {
 		m.rack.t.Fatal(err)
 	}
+	m.renew = func() error { return errors.Join(id.Renew(m.rack.ctx, conn, nil), conn.Redial(false)) }
 	return conn
 }
 

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"time"
 
@@ -85,13 +84,8 @@ func (m *machine) deploy(a *app, version string) {
 	a.version = version
 }
 
-var expiredSession = regexp.MustCompile(`session ended.*has expired`)
-
-// backUp makes a backup, which must be proved. The server cuts an agent's connection when the certificate that opened it
-// expires, and does not resume a backup afterwards. Only such a backup is repeated.
+// backUp makes a backup, which must be proved.
 func (m *machine) backUp(a *app) api.BackupID {
-	expiries := func() int { return len(expiredSession.FindAllString(m.Rack.Nodes()[0].Output(), -1)) }
-	before := expiries()
 	var backup api.Backup
 	m.Await("start of a backup", time.Minute, func() (string, bool) { // one of the rack's own may be running
 		var err error
@@ -107,10 +101,6 @@ func (m *machine) backUp(a *app) api.BackupID {
 		}
 		return fmt.Sprint(backup, err), backup.Status != api.BackupRunning
 	})
-	if backup.Status != api.BackupProved && backup.Status != api.BackupDamaged && expiries() > before {
-		m.T.Logf("a certificate expired during the backup of %s, which is %s", a.name, backup.Status)
-		return m.backUp(a)
-	}
 	if backup.Status != api.BackupProved {
 		m.T.Fatalf("the backup of %s is %s: %s", a.name, backup.Status, backup.Message)
 	}
