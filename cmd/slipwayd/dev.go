@@ -116,8 +116,12 @@ func dev(ctx context.Context, p paths, s serverFlags, a agentFlags, own *ownLine
 			Addr: srv.GRPCAddr(), Registry: srv.HTTPAddr(), CA: p.data("server/" + server.TrustFile),
 			Token: p.data("server/" + server.AdminTokenFile), HTTP: s.httpPort, HTTPS: s.httpsPort, Pid: os.Getpid(),
 		}
+		serving := func() error {
+			group.Go(func() error { return whenSpaceAllows(ctx, func() error { return writeReady(p, ready) }) })
+			return nil
+		}
 		return runAgent(ctx, p, a, joinFlags{servers: []string{srv.GRPCAddr()}, token: token, http: s.httpPort,
-			https: s.httpsPort, serving: func() error { return writeReady(p, ready) }}, own.of("agent"))
+			https: s.httpsPort, serving: serving}, own.of("agent"))
 	})
 	err = group.Wait()
 	return errors.Join(err, os.RemoveAll(p.readyFile()))

@@ -1,7 +1,11 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"log/slog"
+	"syscall"
+	"time"
 
 	"slipway/agent"
 )
@@ -21,4 +25,19 @@ func (p paths) dataLogs() []string {
 // daemonLogs are all log files of daemons.
 func (p paths) daemonLogs() []string {
 	return append(p.dataLogs(), p.run("lease-guard.log"), p.run("stand-in.log"))
+}
+
+// whenSpaceAllows repeats a write for as long as the disk is full, or until ctx ends. The rack must keep running
+// meanwhile, so that its admin can free space.
+func whenSpaceAllows(ctx context.Context, write func() error) error {
+	for {
+		if err := write(); !errors.Is(err, syscall.ENOSPC) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(time.Second):
+		}
+	}
 }
