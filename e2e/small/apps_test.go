@@ -136,6 +136,7 @@ func (m *machine) addRows() {
 		added, err := strconv.Atoi(page)
 		check(m.T, err)
 		a.rows += added
+		check(m.T, m.expect(a, "/count", strconv.Itoa(a.rows)))
 	}
 }
 
@@ -144,7 +145,7 @@ func (m *machine) awaitApps() {
 	m.T.Helper()
 	for _, a := range m.apps {
 		m.Await("right answer of "+a.name, time.Minute, func() (string, bool) {
-			err := m.expect(a, "/", "version "+a.version)
+			err := m.expect(a, "/", a.name+" version "+a.version)
 			if err == nil && a.database {
 				err = m.expect(a, "/count", strconv.Itoa(a.rows))
 			}

@@ -17,10 +17,13 @@ import (
 func main() {
 	version, _ := os.ReadFile("/version") // only builds add it
 	var db database
-	http.HandleFunc("/{$}", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, "version %s", version) })
-	http.HandleFunc("/count", db.handle("SELECT count(*) FROM notes"))
+	app := "'" + os.Getenv("APP") + "'" // so that no other app's rows pass for its own
+	http.HandleFunc("/{$}", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, "%s version %s", os.Getenv("APP"), version)
+	})
+	http.HandleFunc("/count", db.handle("SELECT count(*) FROM notes WHERE app = "+app))
 	http.HandleFunc("/add", db.handle(`WITH added AS (
-		INSERT INTO notes SELECT repeat(md5(random()::text), 30) FROM generate_series(1, 500) RETURNING 1)
+		INSERT INTO notes SELECT `+app+`, repeat(md5(random()::text), 30) FROM generate_series(1, 500) RETURNING 1)
 		SELECT count(*) FROM added`))
 	// The row in this unlogged table is lost when Postgres recovers from a crash, even that of one backend.
 	http.HandleFunc("/mark", db.handle("INSERT INTO marks VALUES (1) RETURNING 1"))
@@ -58,7 +61,8 @@ type database struct {
 	conn *pgx.Conn
 }
 
-const schema = "CREATE TABLE IF NOT EXISTS notes (note text); CREATE UNLOGGED TABLE IF NOT EXISTS marks (mark int)"
+const schema = "CREATE TABLE IF NOT EXISTS notes (app text, note text);" +
+	"CREATE UNLOGGED TABLE IF NOT EXISTS marks (mark int)"
 
 // handle returns a handler that answers with the number that a query returns.
 func (d *database) handle(query string) http.HandlerFunc {
