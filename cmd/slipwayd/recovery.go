@@ -120,7 +120,7 @@ With the package, --dir is /var/lib/slipway/server.`,
 			}
 			if done.SetAside != "" {
 				fmt.Fprintf(cmd.OutOrStdout(), "The damaged log is now in %s. The latest changes may be lost: "+
-					"after the start, check slipway events --all and slipway status.\n", done.SetAside)
+					"after the start, check slipway events --all --last 100 and slipway status.\n", done.SetAside)
 			}
 			fmt.Fprintf(cmd.OutOrStdout(),
 				"Rack %s continues from entry %d with this server alone. Start slipwayd, then join other servers.\n", done.Rack,

@@ -109,11 +109,10 @@ func prepare(ctx context.Context, db database) (s settings, err error) {
 		if n, _ := fmt.Sscan(strings.Join(row, " "), &segment, &held); n < 2 {
 			return errOld
 		}
-		s = (settings{lsn(segment), api.Bytes(held)})
-		if held < 0 {
-			if s.held, err = limitSlots(ctx, db, q); err != nil {
-				return fmt.Errorf("limit the WAL that it keeps: %w", err)
-			}
+		s.segment = lsn(segment)
+		// On a full disk the limit cannot be written, and the old one stays until the next attempt.
+		if s.held, err = limitSlots(ctx, db, q, api.Bytes(held)); err != nil && held < 0 {
+			return fmt.Errorf("limit the WAL that it keeps: %w", err)
 		}
 		if err := dropSlot(ctx, q, "wal_status = 'lost'"); err != nil {
 			return err
@@ -123,21 +122,6 @@ func prepare(ctx context.Context, db database) (s settings, err error) {
 		return err
 	})
 	return s, err
-}
-
-// limitSlots lets slots hold a quarter of what is free on the disk of a server, and returns that limit.
-func limitSlots(ctx context.Context, db database, q query) (api.Bytes, error) {
-	var out strings.Builder
-	if err := db.shell(ctx, `df -Pk "$PGDATA" | awk 'END { print $(NF - 2) }'`, nil, &out); err != nil {
-		return 0, err
-	}
-	free, _ := strconv.ParseInt(strings.TrimSpace(out.String()), 10, 64) // without df, the limit is the lowest
-	limit := min(max(api.Bytes(free)*api.KiB/4, 128*api.MiB), 8*api.GiB) / api.MiB
-	if _, err := q(fmt.Sprintf("ALTER SYSTEM SET max_slot_wal_keep_size = '%dMB'", int64(limit))); err != nil {
-		return 0, err
-	}
-	_, err := q("SELECT pg_reload_conf()")
-	return limit * api.MiB, err
 }
 
 // dropSlot ends the session that uses the slot, such as that of an earlier leader. Then it drops the slot, if a

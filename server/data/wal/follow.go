@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -83,6 +84,7 @@ func (f *follower) attempt(ctx context.Context, p *api.Process, on bool) error {
 	defer f.with(func() { f.connected, f.stream = "", nil })
 	s, held, err := db.open(session, f.archive, o)
 	if err != nil {
+		f.with(func() { f.said.Held = cmp.Or(held, f.said.Held) })
 		return err
 	}
 	f.with(func() { f.said.Held, f.said.Unsupported = held, "" })
@@ -97,10 +99,10 @@ func (t target) open(ctx context.Context, a archive, o origin) (_ feed, held api
 		return b, 0, err
 	}
 	s, err := openStream(ctx, a, t, o)
-	if err != nil {
+	if s == nil {
 		return nil, 0, err
 	}
-	return s, s.held, nil
+	return s, s.held, err
 }
 
 // release ends the archive of a server.

@@ -64,14 +64,15 @@ var errNextTimeline = errors.New("the timeline has ended")
 // errStreamEnded is the error of a request to a stream that has ended.
 var errStreamEnded = errors.New("the database has stopped to send its log")
 
-// openStream connects to a server. The connection ends with ctx.
+// openStream connects to a server. The connection ends with ctx. If the vault is full, the error comes with a stream
+// that has only its settings.
 func openStream(ctx context.Context, a archive, db database, o origin) (s *stream, err error) {
 	s = &stream{flow: flow{archive: a, done: make(chan struct{})}, db: db, goals: make(chan goal)}
 	if s.settings, err = prepare(ctx, db); err != nil {
 		return nil, err
 	}
 	if _, err := a.room(); err != nil { // or a database that is idle would seem to be archived
-		return nil, err
+		return s, err
 	}
 	replication := map[string]string{"replication": "true", "wal_sender_timeout": senderTimeout}
 	if s.conn, err = db.connect(ctx, parameters(replication)); err != nil {
