@@ -26,16 +26,20 @@ func BallastOf(dir string) Ballast { return Ballast(filepath.Join(dir, "ballast"
 
 // Release gives up half of the ballast if less than that is free. The rest is for the next time.
 func (b Ballast) Release() error {
-	return b.shrink(func(size, _ api.Bytes) api.Bytes { return size / 2 })
+	return b.shrink(func(size, _ int64) int64 { return size / 2 })
 }
 
 // lend gives up enough to start some containers, if less than that is free. Half of the ballast stays for a reboot.
 func (b Ballast) lend() error {
-	return b.shrink(func(size, whole api.Bytes) api.Bytes { return min(whole/8, size-whole/2) })
+	return b.shrink(func(size, whole int64) int64 { return min(whole/8, size-whole/2) })
 }
 
 // shrink gives up a part of the ballast, unless as much is free already. part gets its current and its full size.
-func (b Ballast) shrink(part func(size, whole api.Bytes) api.Bytes) error {
+func (b Ballast) shrink(part func(size, whole int64) int64) error {
+	return errors.Join(b.shrinkFile(part), b.shrinkInodes(part))
+}
+
+func (b Ballast) shrinkFile(part func(size, whole int64) int64) error {
 	info, err := os.Stat(string(b))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -47,17 +51,19 @@ func (b Ballast) shrink(part func(size, whole api.Bytes) api.Bytes) error {
 	if err != nil {
 		return err
 	}
-	given := part(api.Bytes(info.Size()), ballastSize(d))
-	if d.Free >= given {
+	given := part(info.Size(), int64(ballastSize(d)))
+	if int64(d.Free) >= given {
 		return nil
 	}
-	return os.Truncate(string(b), info.Size()-int64(given))
+	return os.Truncate(string(b), info.Size()-given)
 }
 
 func ballastSize(d space.Disk) api.Bytes { return min(d.At(space.Full), ballastMax) }
 
 // fill brings the ballast to its full size if the disk has room for that.
-func (b Ballast) fill() error {
+func (b Ballast) fill() error { return errors.Join(b.fillFile(), b.fillInodes()) }
+
+func (b Ballast) fillFile() error {
 	if b == "" {
 		return nil
 	}

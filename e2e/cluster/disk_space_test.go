@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -26,15 +27,15 @@ COPY --from=build /w /w
 CMD ["httpd","-f","-p","3000","-h","/w"]
 `
 
-// oneMachine is a server and a node that share a disk of 38 GiB.
+// oneMachine is a server and a node that share a disk.
 type oneMachine struct {
 	*rack
 	disk string
 }
 
-func startOneMachine(t *testing.T) *oneMachine {
+func startOneMachine(t *testing.T, size string) *oneMachine {
 	t.Helper()
-	disk := loopDisk(t, "38G")
+	disk := loopDisk(t, size)
 	cfg := rig.Config{Servers: 1, Nodes: 1, Together: true, Data: []string{filepath.Join(disk, "server"), disk}}
 	m := &oneMachine{&rack{rig.Start(t, cfg)}, disk}
 	m.BaseImages("busybox")
@@ -73,7 +74,7 @@ func (m *oneMachine) fillUp() {
 func TestTheBuildCacheGivesWay(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
-	m := startOneMachine(t)
+	m := startOneMachine(t, "38G")
 	const free = 20_000 * api.MiB
 	allocate(t, filepath.Join(m.disk, "data"), int64(m.measure().Free-free))
 	for version := range 13 {
@@ -101,13 +102,13 @@ func TestOneMachineFullOfLiveData(t *testing.T) {
 	t.Parallel()
 	const dockerfile = "FROM busybox\nCOPY index.html /w/\nCMD exec httpd -f -p 3000 -h /w\n"
 	const page = "exec web -a shop -- wget -qO- http://127.0.0.1:3000"
-	m := startOneMachine(t)
+	m := startOneMachine(t, "38G")
 	m.BaseImages("postgres")
 	m.Must("rack", "resources", "create", "postgres", "--name", "store", "version=15", "cpu=50", "mem=128", "storage=1")
 	m.deployPage(dockerfile, 1)
 	first, err := m.Processes(t.Context(), client.ProcessFilter{App: "shop", Service: "web"})
 	m.must(err)
-	fillTo(t, filepath.Join(m.disk, "data"), 7)
+	fillTo(t, filepath.Join(m.disk, "data"), 4)
 	m.says("nodes", "disk nearly full")
 	m.deployPage(dockerfile, 2)
 	m.Must("releases", "rollback", string(first[0].Release), "-a", "shop")
@@ -128,4 +129,21 @@ func TestOneMachineFullOfLiveData(t *testing.T) {
 		m.says(page, "version 1")
 		m.only("store", database)
 	}
+}
+
+// TestOneMachineWithoutInodes: its user can still run a one-off, which could delete the files.
+func TestOneMachineWithoutInodes(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	m := startOneMachine(t, "1G")
+	m.deployPage("FROM busybox\nCOPY index.html /w/\nCMD exec httpd -f -p 3000 -h /w\n", 1)
+	m.Must("rack", "disk", "--free", "--yes") // no cache is left to give way
+	for i := 0; ; i++ {
+		err := os.WriteFile(filepath.Join(m.disk, fmt.Sprint("empty", i)), nil, 0o600)
+		if errors.Is(err, syscall.ENOSPC) {
+			break
+		}
+		m.must(err)
+	}
+	m.says("run web -a shop --timeout 20 -- cat /w/index.html", "version 1")
 }
