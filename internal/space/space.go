@@ -32,7 +32,8 @@ const (
 	History    Threshold = 13 // old logs are deleted, and restore windows shrink
 	NearlyFull Threshold = 10 // new processes go to other nodes
 	Backups    Threshold = 7  // old backups are deleted
-	Reserve    Threshold = 5  // no more backups or images are stored; the rest is for live data and the rack's state
+	Reserve    Threshold = 5  // no more backups are stored
+	Images     Threshold = 2  // no more images are stored; until then, users can deploy a fix
 	Full       Threshold = 1
 )
 

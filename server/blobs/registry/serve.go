@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/space"
 )
 
 // ServeHTTP implements http.Handler for every path below /v2/.
@@ -136,10 +137,10 @@ func (r *Registry) dropUpload(ctx context.Context, path string) {
 	}
 }
 
-// full reports whether the disk has reached its reserve.
+// full reports whether the disk has no room for more images.
 func (r *Registry) full() bool {
 	disk, err := r.config.Measure(r.config.Root)
-	return err == nil && disk.Room() == 0 // after an error, the write itself will fail
+	return err == nil && disk.Free <= disk.At(space.Images) // after an error, the write itself will fail
 }
 
 const fullText = "the disk of the rack's registry is nearly full; enlarge it, or run: slipway rack disk --free"
