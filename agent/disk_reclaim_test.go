@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/virtual"
 	"slipway/internal/diskquery"
 	"slipway/internal/space"
 	"slipway/runtime"
@@ -98,7 +99,7 @@ func (d *fakeDisk) pull(t *testing.T, a *Agent, digest string) api.Image {
 
 // onFakeDisk runs the disk loops of an agent that has no server. All sleeps in test are in virtual time.
 func onFakeDisk(t *testing.T, s diskState, test func(*testing.T, *Agent, *fakeDisk)) {
-	synctest.Test(t, func(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
 		d := &fakeDisk{engine: fake.New(), diskState: s}
 		defer d.engine.Close()
 		inodes := func(string) (int64, int64, error) { return 1000, 1000 - d.state().usedInodes, nil }

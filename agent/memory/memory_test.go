@@ -9,10 +9,10 @@ import (
 	"sync"
 	"testing"
 	"testing/fstest"
-	"testing/synctest"
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/virtual"
 	"slipway/internal/condition"
 )
 
@@ -106,7 +106,7 @@ func TestWhoGivesWay(t *testing.T) {
 		{600, 0, []string{"builds", "task", "large"}},
 		{1900, 0, []string{"builds", "task", "large", "above its size"}},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		virtual.Test(t, func(t *testing.T) {
 			n := &node{others: c.others * mib, swap: c.swap * mib, users: slices.Clone(users)}
 			n.guard(t)
 			n.after(time.Minute, func() {
@@ -119,7 +119,7 @@ func TestWhoGivesWay(t *testing.T) {
 }
 
 func TestTheConditionFollowsTheShortage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
 		web := User{Name: "shop/web", Class: App, Used: 700 * mib}
 		n := &node{others: 450 * mib, users: []User{web, web}}
 		n.guard(t)

@@ -11,13 +11,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"slipway/api"
 	"slipway/cmd/slipway/shell"
+	"slipway/e2e/virtual"
 	"slipway/internal/waiting"
 )
 
@@ -29,7 +29,7 @@ var ownTimeouts = []string{
 
 // TestEveryCommandTakesATimeLimit replaces the work of each command with a wait that never ends.
 func TestEveryCommandTakesATimeLimit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
 		allCommands(rootCommand(shell.New(nil, nil, nil, nil)), func(c *cobra.Command) {
 			words := strings.Fields(c.CommandPath())[1:]
 			own := c.HasParent() && c.LocalFlags().Lookup("timeout") != nil

@@ -22,7 +22,8 @@ var keepHeapSmall = sync.OnceFunc(func() {
 		debug.FreeOSMemory()
 		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 		for range time.Tick(trimEvery) {
-			if metrics.Read(live); live[0].Value.Uint64() <= smallHeap {
+			metrics.Read(live)
+			if live[0].Value.Uint64() <= smallHeap {
 				debug.FreeOSMemory()
 			}
 		}

@@ -25,7 +25,7 @@ var outside = []string{"context", "crypto/rand", "log", "math/rand", "net", "os"
 
 // harmless matches the names of these libraries that only compute.
 var harmless = regexp.MustCompile(`^(net/netip\..*|net/url\..*|net\.(Join|Split)HostPort|net/http\.Status.*|` +
-	`path/filepath\.IsAbs|sync\.OnceValue|sync/atomic\.Pointer)$`)
+	`net/textproto\.CanonicalMIMEHeaderKey|path/filepath\.IsAbs|sync\.OnceValue|sync/atomic\.Pointer)$`)
 
 // clock matches the names that read the clock or the time zone of the machine.
 var clock = regexp.MustCompile(`^time\.(Now|Since|Until|After|AfterFunc|Sleep|Tick|NewTimer|NewTicker|Local)$`)

@@ -72,7 +72,7 @@ func (c *change) setUnowned(cmd SetUnowned) *api.Error {
 	return nil
 }
 
-// Unowned returns the volume directories, given as DIRECTORY/SERVICE, that the rack neither uses, keeps nor is deleting.
+// Unowned returns the volume directories (DIRECTORY/SERVICE) that the rack neither uses, keeps nor is deleting.
 func (v *View) Unowned(directories []string) []string {
 	left := slices.DeleteFunc(slices.Clone(directories), v.namedAfterService)
 	if len(left) == 0 {

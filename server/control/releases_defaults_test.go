@@ -3,17 +3,17 @@ package control_test
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/virtual"
 	"slipway/raftstore/state"
 )
 
 // TestOlderReleasesLearnTheirDefaults: after an upgrade, their default sizes count by measured use too, and no process
 // has to be replaced for that.
 func TestOlderReleasesLearnTheirDefaults(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
 		const text = "services:\n  web:\n    image: app\n"
 		images := map[api.ServiceName]api.Image{"web": {Digest: "sha256:1"}}
 		r, s := newRacingStore(t)

@@ -33,7 +33,7 @@ type situation struct {
 	suspect, unwanted api.BackupID
 }
 
-// ended returns when the newest base backup has ended. The database has dated it, and its clock may be wrong. Zero means
+// ended returns when the newest base backup ended. The database has dated it, and its clock may be wrong. Zero means
 // unknown, and makes everything due.
 func (in situation) ended(b *base) time.Time { return latestPast(in.now, b.ended, in.made) }
 

@@ -70,7 +70,7 @@ func lastRecord(in *records, baseEnd lsn, p api.Point) (last lsn, err error) {
 	}
 }
 
-// segments writes WAL as a tar archive of the files that Postgres reads. It holds a segment in memory only if a timeline
+// segments writes WAL as a tar archive of the files Postgres reads. It holds a segment in memory only if a timeline
 // forks in it.
 type segments struct {
 	out      *tar.Writer

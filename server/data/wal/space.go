@@ -26,7 +26,10 @@ func (r *Runner) DiskUse(ctx context.Context) ([]api.DiskUse, error) {
 		if size := sizeOf(all[id]); size > 0 {
 			key := api.DiskUse{Kind: kind, App: app}
 			sum := uses[key]
-			uses[key] = api.DiskUse{Kind: kind, App: app, Size: sum.Size + size, Reclaimable: sum.Reclaimable + reclaimable}
+			sum.Kind, sum.App = kind, app
+			sum.Size += size
+			sum.Reclaimable += reclaimable
+			uses[key] = sum
 		}
 		delete(all, id)
 	}
