@@ -27,29 +27,29 @@ COPY --from=build /w /w
 CMD ["httpd","-f","-p","3000","-h","/w"]
 `
 
-// oneMachine is a server and a node that share a disk.
-type oneMachine struct {
+// oneDisk is a server and a node that share a disk.
+type oneDisk struct {
 	*rack
 	disk string
 }
 
-func startOneMachine(t *testing.T, size string) *oneMachine {
+func startOnOneDisk(t *testing.T, size string) *oneDisk {
 	t.Helper()
 	disk := loopDisk(t, size)
 	cfg := rig.Config{Servers: 1, Nodes: 1, Together: true, Data: []string{filepath.Join(disk, "server"), disk}}
-	m := &oneMachine{&rack{rig.Start(t, cfg)}, disk}
+	m := &oneDisk{&rack{rig.Start(t, cfg)}, disk}
 	m.BaseImages("busybox")
 	return m
 }
 
-func (m *oneMachine) measure() space.Disk {
+func (m *oneDisk) measure() space.Disk {
 	m.T.Helper()
 	d, err := statfs.Measure(m.disk)
 	m.must(err)
 	return d
 }
 
-func (m *oneMachine) deployPage(dockerfile string, version int) {
+func (m *oneDisk) deployPage(dockerfile string, version int) {
 	m.T.Helper()
 	dir := m.source("services: {web: {build: ., port: 3000, init: true, deployment: {watch: 1}, " +
 		"scale: {cpu: 10, memory: 32}}}\n")
@@ -59,7 +59,7 @@ func (m *oneMachine) deployPage(dockerfile string, version int) {
 }
 
 // fillUp takes the last free byte.
-func (m *oneMachine) fillUp() {
+func (m *oneDisk) fillUp() {
 	m.T.Helper()
 	m.Await("a full disk", time.Minute, func() (string, bool) {
 		f, err := os.CreateTemp(m.disk, "filler")
@@ -74,7 +74,7 @@ func (m *oneMachine) fillUp() {
 func TestTheBuildCacheGivesWay(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
-	m := startOneMachine(t, "38G")
+	m := startOnOneDisk(t, "38G")
 	const free = 20_000 * api.MiB
 	allocate(t, filepath.Join(m.disk, "data"), int64(m.measure().Free-free))
 	for version := range 13 {
@@ -102,7 +102,7 @@ func TestOneMachineFullOfLiveData(t *testing.T) {
 	t.Parallel()
 	const dockerfile = "FROM busybox\nCOPY index.html /w/\nCMD exec httpd -f -p 3000 -h /w\n"
 	const page = "exec web -a shop -- wget -qO- http://127.0.0.1:3000"
-	m := startOneMachine(t, "38G")
+	m := startOnOneDisk(t, "38G")
 	m.BaseImages("postgres")
 	m.Must("rack", "resources", "create", "postgres", "--name", "store", "version=15", "cpu=50", "mem=128", "storage=1")
 	m.deployPage(dockerfile, 1)
@@ -135,7 +135,7 @@ func TestOneMachineFullOfLiveData(t *testing.T) {
 func TestOneMachineWithoutInodes(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
-	m := startOneMachine(t, "1G")
+	m := startOnOneDisk(t, "1G")
 	m.deployPage("FROM busybox\nCOPY index.html /w/\nCMD exec httpd -f -p 3000 -h /w\n", 1)
 	m.Must("rack", "disk", "--free", "--yes") // no cache is left to give way
 	for i := 0; ; i++ {

@@ -51,7 +51,7 @@ func (r *Runner) DiskUse(ctx context.Context) ([]api.DiskUse, error) {
 }
 
 // Trim frees about so much space on each server by giving up the oldest history of an app's databases. What the bucket
-// has stays there, and can still be restored. If that frees too little, Trim asks for new base backups, and a later call
+// has stays there and can still be restored. If that frees too little, Trim asks for new base backups, and a later call
 // can remove the log before them. Only the leader can trim.
 func (r *Runner) Trim(ctx context.Context, app api.AppName, bytes api.Bytes) (freed api.Bytes, err error) {
 	all, err := r.listAll(ctx)
