@@ -92,7 +92,7 @@ func (d *fakeDisk) pull(t *testing.T, a *Agent, digest string) api.Image {
 	image := api.Image{Repository: "shop", Digest: "sha256:" + digest}
 	d.engine.AddImage(image.Ref(), fake.Image{Info: runtime.ImageInfo{Size: onePercent}})
 	if err := a.pull(t.Context(), image); err != nil {
-		t.Fatal(err)
+		t.Error(err)
 	}
 	return image
 }
