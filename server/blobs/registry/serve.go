@@ -132,6 +132,9 @@ func (r *Registry) dropUpload(ctx context.Context, path string) {
 		return
 	}
 	dir := repoPath(m[1]) + "/_uploads/" + m[2]
+	// With no free byte left, distribution fails before it closes the file, and deleting an open file frees nothing.
+	// If the upload has not written anything yet, there is no file to truncate.
+	_ = os.Truncate(filepath.Join(r.config.Root, dir, "data"), 0)
 	if err := r.driver.Delete(context.WithoutCancel(ctx), dir); err != nil && !isNotFound(err) {
 		r.config.Logger.Warn("refused upload not removed", "path", path, "err", err)
 	}
