@@ -111,6 +111,8 @@ func askPeer(ctx context.Context, client *http.Client, addr string, open *pb.Ope
 	if err != nil {
 		return nil, err
 	}
+	// Asking twice does no harm. This lets net/http retry if the server has just closed an idle connection.
+	r.Header["Idempotency-Key"] = nil
 	answer, err := client.Do(r)
 	if err != nil {
 		return nil, api.Errorf(api.CodeUnavailable, "the server does not answer: %w", err)
