@@ -71,7 +71,7 @@ func TestDamageIsNeverAShorterRestore(t *testing.T) {
 	third := parts[slices.IndexFunc(parts, func(p part) bool { return p.from >= marks[0].at })]
 	found := a.at(marks[2].through)
 
-	a.faults.damaged[third.Name] = true
+	a.faults.damaged.Store(third.Name, true)
 	a.fails(a.load(t.Context(), found, target{database: newServer(t)}), third.Name)
 	err := a.load(t.Context(), a.latest(), target{database: newServer(t)})
 	a.fails(err, third.Name)
@@ -86,7 +86,7 @@ func TestDamageIsNeverAShorterRestore(t *testing.T) {
 		t.Errorf("the latest point is %+v", p)
 	}
 
-	a.faults.damaged[c[0].bases[0].files[0].Name] = true
+	a.faults.damaged.Store(c[0].bases[0].files[0].Name, true)
 	got, err := a.prove(t.Context(), a.catalog().reaches()[0], c[0].bases[0].end, target{database: newServer(t)})
 	if a.fails(err, ".data"); got != damaged {
 		t.Errorf("a damaged base backup is %q", got)
@@ -258,7 +258,7 @@ func TestProofs(t *testing.T) {
 	db.sql(insert(2))
 	second := a.base(f)
 	c := a.catalog()
-	a.faults.damaged[c.newestBase().files[0].Name] = true
+	a.faults.damaged.Store(c.newestBase().files[0].Name, true)
 	if p := a.latest(); p.Base != second.id {
 		t.Errorf("the latest point begins with %s", p.Base)
 	}

@@ -54,7 +54,7 @@ func TestAnOldBaseBackupIsProvedAgainWithItsLog(t *testing.T) {
 		t.Fatalf("%d base backups have had %d proofs", len(bases), l.proofs)
 	}
 	parts := l.catalog().reaches()[0].run.parts
-	l.faults.damaged[parts[len(parts)-1].Name] = true
+	l.faults.damaged.Store(parts[len(parts)-1].Name, true)
 	db.sql("SELECT pg_switch_wal();" + insert(3))
 	l.after(2 * day)
 	bases := l.catalog()[0].bases
@@ -62,7 +62,7 @@ func TestAnOldBaseBackupIsProvedAgainWithItsLog(t *testing.T) {
 		t.Fatalf("after damage to the log, there are %d base backups, and the first is %q", len(bases), bases[0].verdict)
 	}
 	l.after(time.Hour)
-	l.faults.damaged[bases[1].files[0].Name] = true
+	l.faults.damaged.Store(bases[1].files[0].Name, true)
 	l.after(2 * day)
 	if l.store.View().LastEvent("archive.damaged", "db") == nil {
 		t.Error("a damaged base backup is still called proved")

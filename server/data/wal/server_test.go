@@ -146,13 +146,13 @@ func moment() time.Time {
 // faulty is a vault in which some files are damaged, and whose disk may be full.
 type faulty struct {
 	Vault
-	damaged map[string]bool
+	damaged sync.Map // by name; a cancelled read-ahead may still look at it
 	full    atomic.Bool
 }
 
 func (f *faulty) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	r, err := f.Vault.Get(ctx, name)
-	if err != nil || !f.damaged[name] {
+	if _, damaged := f.damaged.Load(name); err != nil || !damaged {
 		return r, err
 	}
 	defer r.Close()
@@ -181,7 +181,7 @@ func newArchive(t *testing.T) *kept {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := &faulty{Vault: v, damaged: map[string]bool{}}
+	f := &faulty{Vault: v}
 	return &kept{archiveOf(f, "VABCDEFGHIJ"), t, f, api.NewIDs(1)}
 }
 
