@@ -105,7 +105,7 @@ func TestSweepNow(t *testing.T) {
 
 // TestARewrittenTableDoesNotFillTheDisk: the archive has one base backup, and much more log than data.
 func TestARewrittenTableDoesNotFillTheDisk(t *testing.T) {
-	need.Time(t)
+	need.Long(t)
 	l, db := newLeader(t, 0), initialised(t)
 	db.sql("CREATE TABLE t (n int);" + insert(1) + orders(50_000))
 	l.keep(db)
