@@ -33,11 +33,15 @@ func (s *Server) peers() (out []peers.Peer) {
 	return out
 }
 
+// headerTimeout is how long a server waits for a request's headers, or for the first request of a connection.
+const headerTimeout = 10 * time.Second
+
 // peerClient returns an HTTP client for the other servers, with this server's certificate.
 func (s *Server) peerClient() *http.Client {
 	return &http.Client{Transport: &http.Transport{
-		TLSClientConfig: s.identity.Client(machine.RoleServer), MaxIdleConnsPerHost: 8, IdleConnTimeout: 30 * time.Second,
-		DialContext: s.cfg.dialServer,
+		TLSClientConfig: s.identity.Client(machine.RoleServer), MaxIdleConnsPerHost: 8, DialContext: s.cfg.dialServer,
+		// A server closes a spare connection after headerTimeout, which would fail a request sent at that moment.
+		IdleConnTimeout: headerTimeout / 2,
 	}}
 }
 

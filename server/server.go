@@ -433,7 +433,7 @@ func (s *Server) Run(ctx context.Context) error {
 	defer s.close()
 	open := convox.NewConnTable()
 	web := &http.Server{Handler: recoverRequests(s.panics, s.closeStaleConns(s.routes())), TLSConfig: s.identity.Server(),
-		ReadHeaderTimeout: 10 * time.Second, ConnContext: open.Context, ConnState: open.Changed,
+		ReadHeaderTimeout: headerTimeout, ConnContext: open.Context, ConnState: open.Changed,
 		ErrorLog: slog.NewLogLogger(s.cfg.Log.Handler(), slog.LevelDebug)}
 	group, ctx := errgroup.WithContext(panics.WithRecorder(ctx, s.panics))
 	leading, stopLeading := context.WithCancel(ctx)
