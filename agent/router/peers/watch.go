@@ -12,6 +12,8 @@ const (
 	// triesMax is how many probes in a row a peer may leave unanswered. The watch counts probes and not seconds, so a
 	// router that was paused does not mistake that for the silence of others.
 	triesMax = 25
+	// patience is how many probes a gateway may leave unanswered before the peer is sent an expiring packet.
+	patience = 5
 	// An unreached peer is probed every recheckEvery for the first recheckFor, and then once a round.
 	recheckEvery, recheckFor = 3 * retryEvery, 5 * time.Minute
 	// batchMax limits each of the three groups of probes in a step, so that the cost does not grow with the rack.
@@ -54,7 +56,6 @@ type probe struct {
 
 // probe records that the peer is probed now.
 func (p *peer) probe(now time.Time) probe {
-	const patience = 5 // tries
 	out := probe{Peer: p.Peer, echo: !p.spoke || p.unanswered > 0}
 	if p.echoes {
 		out.expiring = p.missed%patience == patience-1 // it may have been downgraded
@@ -164,10 +165,19 @@ func (w *watch) hear(p *peer, now time.Time) {
 
 // hearKernel records an ICMP answer to a packet for the probed address. That of a machine on the way does not count.
 func (w *watch) hearKernel(probed, from netip.Addr, now time.Time) {
-	if p := w.peerAt(probed); p != nil && (from == p.Addr || p.Subnet.Contains(from)) {
-		p.echoes = p.echoes || probed == gateway(p.Subnet)
-		w.hear(p, now)
+	p := w.peerAt(probed)
+	if p == nil || from != p.Addr && !p.Subnet.Contains(from) {
+		return
 	}
+	switch {
+	case probed == gateway(p.Subnet):
+		p.echoes = true
+	case p.missed >= patience:
+		// Only expiring packets are answered, so the peer has been downgraded. From now on it is probed less often, and
+		// the silence of its router is no sign that it is frozen.
+		p.echoes, p.spoke = false, false
+	}
+	w.hear(p, now)
 }
 
 // hearRouter records the answer of a peer's router.

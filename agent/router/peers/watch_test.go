@@ -52,6 +52,8 @@ func newWorld(peers, servers int) *world {
 
 func (w *world) arrives() bool { return w.random.Float64() >= w.loss }
 
+func (w *world) jitter() time.Duration { return time.Duration(w.random.Int64N(int64(time.Second))) }
+
 func (w *world) deliver(p probe) {
 	from := gateway(p.Subnet)
 	r := w.remotes[int(from.As4()[1])<<8|int(from.As4()[2])]
@@ -64,12 +66,19 @@ func (w *world) deliver(p probe) {
 	if p.echo && !r.old && w.arrives() && w.arrives() {
 		w.hearKernel(from, from, w.now)
 	}
-	if credit := min(w.now.Sub(r.spent), 6*time.Second); p.expiring && credit >= time.Second && w.arrives() {
-		r.spent = w.now.Add(time.Second - credit)
-		if w.arrives() {
-			w.hearKernel(from.Next(), from, w.now)
-		}
+	if p.expiring && w.arrives() && r.sendsError(w.now) && w.arrives() {
+		w.hearKernel(from.Next(), from, w.now)
 	}
+}
+
+// sendsError reports whether the kernel's rate limit allows another ICMP error, and counts it.
+func (r *remote) sendsError(now time.Time) bool {
+	credit := min(now.Sub(r.spent), 6*time.Second)
+	if credit < time.Second {
+		return false
+	}
+	r.spent = now.Add(time.Second - credit)
+	return true
 }
 
 // within runs for a time, or until a condition holds, and reports whether it did.
@@ -141,6 +150,47 @@ func TestLossAndPausesRemoveNoPeer(t *testing.T) {
 			t.Fatalf("after %d pauses: %+v, %q", i, w.verdict(w.now), w.problem(w.now))
 		}
 		w.now = w.now.Add(time.Minute)
+	}
+}
+
+// The agent tests the path to a peer with expiring packets too. If the router uses up the answers of the peer's kernel,
+// the rack reports a broken network that works.
+func TestTheAgentsTestsOfAnOldPeerAreAnswered(t *testing.T) {
+	for name, versions := range map[string][]bool{
+		"never upgraded":   {true},
+		"downgraded":       {false, true},
+		"downgraded twice": {false, true, false, true},
+	} {
+		for _, seen := range []Activity{{}, {Waiting: true}, {Failed: true}} {
+			w := newWorld(2, 0)
+			w.activity = map[netip.Prefix]Activity{subnet(0): seen}
+			for _, old := range versions {
+				w.remotes[0].old = old
+				for i := range 60 {
+					if w.within(5*time.Second+w.jitter(), w.is(0, Unreached)) {
+						t.Errorf("%s, %+v: the peer is avoided after %d tests", name, seen, i)
+						break
+					}
+					if !w.remotes[0].sendsError(w.now) {
+						t.Errorf("%s, %+v: test %d gets no answer", name, seen, i)
+						break
+					}
+				}
+			}
+		}
+	}
+}
+
+func TestAPeerThatIsUpgradedAgainCanFreeze(t *testing.T) {
+	w := newWorld(2, 0)
+	for _, old := range []bool{false, true, false} {
+		w.remotes[0].old = old
+		w.pass(time.Minute)
+	}
+	w.remotes[0].mute = true
+	w.activity = map[netip.Prefix]Activity{subnet(0): {Waiting: true}}
+	if !w.within(5*time.Second, w.is(0, Unreached)) {
+		t.Error("the frozen peer is not avoided")
 	}
 }
 
