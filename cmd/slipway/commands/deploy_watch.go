@@ -169,7 +169,10 @@ func deploymentError(u api.DeploymentUpdate, previous string) error {
 	d := u.Deployment
 	why := d.Cause
 	if d.Failure != nil && !d.Stranded {
-		why = fmt.Sprintf("%s: %s", d.Failure.Service, d.Failure.Reason)
+		why = d.Failure.Reason
+		if service := string(d.Failure.Service); service != "" && !strings.HasPrefix(why, service+" ") {
+			why = service + ": " + why
+		}
 	}
 	text := fmt.Sprintf("deployment %s of release %s (v%d) %s", d.ID, d.Release, u.Release.Number, d.Status)
 	if why != "" {
