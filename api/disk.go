@@ -91,12 +91,12 @@ func percentUsed(free, all int64) int {
 	return 100 - int(100*float64(free)/float64(all))
 }
 
-// String describes the use: "83 % used, 5 GiB of 30 GiB free".
+// String describes the use: "83% used, 5 GiB of 30 GiB free".
 func (d *Disk) String() string {
 	if inodes := percentUsed(d.FreeInodes, d.Inodes); inodes > percentUsed(int64(d.Free), int64(d.Size)) && inodes >= 80 {
-		return fmt.Sprintf("%d %% of its inodes used, %d of %d free", inodes, d.FreeInodes, d.Inodes)
+		return fmt.Sprintf("%d%% of its inodes used, %d of %d free", inodes, d.FreeInodes, d.Inodes)
 	}
-	return fmt.Sprintf("%d %% used, %s of %s free", percentUsed(int64(d.Free), int64(d.Size)), d.Free, d.Size)
+	return fmt.Sprintf("%d%% used, %s of %s free", percentUsed(int64(d.Free), int64(d.Size)), d.Free, d.Size)
 }
 
 // DiskAtLeast reports whether the node has reported that its disk has a level, or is fuller.

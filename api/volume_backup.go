@@ -193,7 +193,7 @@ func (r *VolumeRecord) AwaitMove(generation int32, ready bool, now time.Time) (m
 		return false, Errorf(CodeConflict, "somebody else has changed the volume of %s; see: slipway volumes -a %s",
 			r.Name(), r.App)
 	case last.Status == MoveFailed:
-		return false, Errorf(CodeConflict, "%s was not moved: %s; its data stay on node %s", r.Name(), last.Message,
+		return false, Errorf(CodeConflict, "%s was not moved: %s; its data stays on node %s", r.Name(), last.Message,
 			r.Current.NodeName)
 	case r.Moving():
 		return true, nil

@@ -246,7 +246,7 @@ func (r *VolumeRecord) AwaitRestore(generation int32, ready bool, now time.Time)
 	case last != nil && last.Into.Number == generation && last.Status == RestoreFailed && last.Import != nil:
 		return false, Errorf(CodeConflict, "the import into %s failed, and its data is unchanged: %s", r.Name(), last.Message)
 	case last != nil && last.Into.Number == generation && last.Status == RestoreFailed:
-		return false, Errorf(CodeConflict, "%s was not restored: %s; the data of %s have not changed", last.Source(),
+		return false, Errorf(CodeConflict, "%s was not restored: %s; the data of %s has not changed", last.Source(),
 			last.Message, r.Name())
 	case r.Restoring() && last.Into.Number == generation:
 		return true, nil

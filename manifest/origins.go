@@ -51,7 +51,7 @@ func (r *Resource) originProblem() (option, why string) {
 	names := r.Origins()
 	for _, name := range names {
 		if inAnyCase(r.managed, name) == "" {
-			return name, "is not supported, so it would not have these data; to use one that exists, run: slipway env set " +
+			return name, "is not supported, so it would not have this data; to use one that exists, run: slipway env set " +
 				r.Variable() + "=URL; for a new, empty one, remove the option"
 		}
 	}

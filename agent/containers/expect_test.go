@@ -153,7 +153,7 @@ func (s *starter) refuses(err error, words ...string) {
 // repair types the command that a refusal ends with.
 func (s *starter) repair(refusal error) {
 	s.t.Helper()
-	_, command, ok := strings.Cut(fmt.Sprint(refusal), "type there: ")
+	_, command, ok := strings.Cut(fmt.Sprint(refusal), "run this on the node: ")
 	if out, err := exec.Command("sh", "-c", command).CombinedOutput(); !ok || err != nil {
 		s.t.Fatalf("%v: %v: %s", refusal, err, out)
 	}

@@ -56,7 +56,7 @@ func (c *Engine) expectNewest(a *api.Assignment) error {
 		}
 		if newest != "" && hasData(newest) { // without data, somebody has chosen
 			return api.Errorf(api.CodeConflict,
-				"volume %s has newer data on this node, in use since %s, which the rack has forgotten; to go on with them, type there: mkdir -p %[3]s && mv -T %[3]s %[3]s.old && mv -T %[4]s %[3]s",
+				"volume %s has newer data on this node, in use since %s, which the rack has forgotten; to use that data, run this on the node: mkdir -p %[3]s && mv -T %[3]s %[3]s.old && mv -T %[4]s %[3]s",
 				v.Name, since.UTC().Format("2006-01-02 15:04 UTC"), dir, newest)
 		}
 		if err := own.record(dir); err != nil {
@@ -126,5 +126,5 @@ func alsoThere(dirs []string) string {
 	if dirs = slices.DeleteFunc(dirs, func(dir string) bool { return !hasData(dir) }); len(dirs) == 0 {
 		return ""
 	}
-	return "; data of other generations are in " + strings.Join(dirs, " and ")
+	return "; the data of other generations is in " + strings.Join(dirs, " and ")
 }

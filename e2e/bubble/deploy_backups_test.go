@@ -151,7 +151,7 @@ func TestWhileADeploymentWaitsForItsBackup(t *testing.T) {
 		"the node is away for a while": {func(r *rack) { time.Sleep(3 * time.Minute); r.machines["n1"].startAgent() }, // virtual time
 			api.DeploySucceeded, ""},
 		"the node stays away": {func(r *rack) { time.Sleep(11 * time.Minute); r.machines["n1"].startAgent() }, // virtual time
-			api.DeployFailed, "could not be backed up: the data of web are on node n1, which is down"},
+			api.DeployFailed, "could not be backed up: the data of web is on node n1, which is down"},
 		"cancel": {func(r *rack) { r.must(r.CancelDeployment(r.ctx, "shop")); r.machines["n1"].startAgent() },
 			api.DeployCancelled, ""},
 		"drain": {func(r *rack) {

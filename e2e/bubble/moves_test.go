@@ -86,7 +86,7 @@ func TestADatabaseMoves(t *testing.T) {
 		succeeded(r, r.deploy("shop", stored("postgres")))
 		r.uses(managed.ToRack, "after a deployment with the old type")
 		_, err = r.PlanMove(r.ctx, "shop", "database", managed.ToAWS)
-		if want := "delete them first: slipway resources delete " + string(done.Kept) + " -a shop"; err == nil || !strings.Contains(err.Error(), want) {
+		if want := "delete it first: slipway resources delete " + string(done.Kept) + " -a shop"; err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("over the data of before: %v", err)
 		}
 		r.must(nil, r.DeleteResource(r.ctx, "shop", done.Kept))

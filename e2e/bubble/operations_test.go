@@ -201,7 +201,7 @@ func TestWhoWaitsSaysForWhat(t *testing.T) {
 			!strings.Contains(out, "slipway operations cancel "+string(op.ID)) {
 			t.Errorf("status: %v", err)
 		}
-		s.types("slipway operations cancel "+string(op.ID)+" -a shop", "its data stay on node")
+		s.types("slipway operations cancel "+string(op.ID)+" -a shop", "its data stays on node")
 		s.types("slipway status", "Nothing is wrong")
 
 		s.must(s.MoveVolume(s.ctx, "shop", s.data("shop", false).ID, ""))

@@ -177,7 +177,7 @@ func TestADamagedPackIsFoundAndHealed(t *testing.T) {
 		sealed[len(sealed)-1] ^= 1
 		r.must(nil, os.WriteFile(pack, sealed, 0o600))
 		_, err = r.restoreVolume("shop", client.VolumeRestore{Volume: v.ID, Backup: good.ID})
-		says(t, err, "the data of web have not changed")
+		says(t, err, "the data of web has not changed")
 		if _, err := os.Stat(pack); err != nil { // the vault has put it aside, so the next backup would know
 			r.must(nil, os.WriteFile(pack, sealed, 0o600))
 		}

@@ -96,7 +96,7 @@ func TestAServiceWaitsForItsDisk(t *testing.T) {
 			home.powerOff()
 			r.must(nil, os.Rename(disk, disk+".away"))
 			home.powerOn()
-			r.advises("if they are gone for good, run: slipway volumes give-up web -a shop")
+			r.advises("if it is gone for good, run: slipway volumes give-up web -a shop")
 		}
 		unmount()
 		time.Sleep(time.Minute) // virtual

@@ -287,7 +287,7 @@ func TestAdviceAboutAFullDisk(t *testing.T) {
 	fillTo(t, filepath.Join(forgotten, "file"), 5)
 
 	full := r.trouble("disk/"+string(r.theNode().ID), "nearly-full")
-	r.mentions(r.types(full.Next[0]), " % used")
+	r.mentions(r.types(full.Next[0]), "% used")
 	r.mentions(r.types(r.advised(full)+" --yes"), "Freed")
 	r.Must("scale", "web", "--count", "2", "-a", "shop") // the only node uses the space that it has left
 

@@ -119,7 +119,7 @@ func TestTheDiskOfANodeFills(t *testing.T) {
 	fillTo(t, filepath.Join(disk, "first"), 17)
 	r.says(events, "node.disk_filling", "volume.oversized", "and its storage is 1 GiB")
 	r.says("status", "the disk on node node1 is filling", "store is using more storage than it reserved")
-	r.says("nodes info node1", " % used, ", "resource-store of store takes 1.", "and has a storage of 1 GiB")
+	r.says("nodes info node1", "% used, ", "resource-store of store takes 1.", "and has a storage of 1 GiB")
 
 	r.Slipway("exec", "web", "-a", "shop", "--", "/testapp", "fill", "/large")
 	r.says("why -a shop "+string(web), "the disk of its node is", "outside of volumes")

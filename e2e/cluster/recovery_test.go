@@ -258,7 +258,7 @@ func TestBackToTheLastRelease(t *testing.T) {
 		out, code := r.Slipway("rack", "upgrade", "--finish")
 		return out, code == 0
 	})
-	r.says("nodes info node1", " % used")
+	r.says("nodes info node1", "% used")
 
 	install(node, released)
 	logged := len(server.Output())

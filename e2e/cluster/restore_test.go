@@ -279,7 +279,7 @@ func TestADatabaseComesBackOnItsOnlyNode(t *testing.T) {
 	odd := r.backUp()
 	r.query("DROP TABLE odd; UPDATE notes SET note = 'newest'")
 	out, code := r.Slipway("resources", "restore", "database", odd, "--no-backup", "--yes", "-a", ledgerApp)
-	if r.mentions(out, "violates check constraint", "the data of database have not changed"); code == 0 {
+	if r.mentions(out, "violates check constraint", "the data of database has not changed"); code == 0 {
 		t.Errorf("a restore whose load fails has succeeded:\n%s", out)
 	}
 	note("newest")
@@ -291,7 +291,7 @@ func TestADatabaseComesBackOnItsOnlyNode(t *testing.T) {
 		out, _ := r.queryIn("resource-database", "SELECT note FROM notes")
 		return out, strings.Contains(out, "invalid page") && r.volume("database").Ready
 	})
-	r.mentions(restore(), "the data that it replaces were not backed up", "invalid page")
+	r.mentions(restore(), "the data that it replaces was not backed up", "invalid page")
 	note("good") // and not what the first restore has saved
 	// Until the restored data have a base backup, a restore asks whether to do without what was written since.
 	r.Must("resources", "backup", "database", "--base", "-a", ledgerApp)
@@ -300,7 +300,7 @@ func TestADatabaseComesBackOnItsOnlyNode(t *testing.T) {
 	r.reboot(node, func() error { return os.Rename(disk, disk+".away") })
 	r.Await("both volumes to be missed", time.Minute, func() (string, bool) {
 		out := r.Must("volumes", "-a", ledgerApp)
-		return out, strings.Count(out, "are missing on node") == 2
+		return out, strings.Count(out, "is missing on node") == 2
 	})
 	if dirs := r.dataDirs(node); len(dirs) > 0 {
 		t.Errorf("there is a new database: %q", dirs)

@@ -45,7 +45,7 @@ func TestMariaDBKeepsExactFloats(t *testing.T) {
 	same("a restore", other.mustRestore(s.backup()))
 	other.must(other.tools.StagedImport(true), s.must(s.tools.Export, ""))
 	same("an export", other)
-	other.fails(other.tools.Import, "nonsense;", "the data of before are there again")
+	other.fails(other.tools.Import, "nonsense;", "the previous data has been put back")
 	same("a failed import", other)
 
 	s.must(s.tools.Console, "CREATE DATABASE more; CREATE TABLE more.a (f float); INSERT INTO more.a VALUES (1234567.75)")

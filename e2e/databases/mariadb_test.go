@@ -73,7 +73,7 @@ func TestMariaDBBackupIsWhole(t *testing.T) {
 
 	broken := strings.Replace(dump, "CREATE TABLE `jobs`", "CREATE TABEL `jobs`", 1)
 	start(t, "mariadb").judges(broken, api.BackupDamaged, "TABEL")
-	s.fails(s.tools.Replace, older+"CREATE TABEL a;", "TABEL", "the data of before are there again")
+	s.fails(s.tools.Replace, older+"CREATE TABEL a;", "TABEL", "the previous data has been put back")
 	s.fails(s.tools.Replace, dump[:len(dump)/2], "its end is missing")
 	s.hasStore(true)
 	if left := s.must("ls /var/lib/mysql", ""); strings.Contains(left, "slipway") {
@@ -95,7 +95,7 @@ func TestMariaDBLargeValues(t *testing.T) {
 	const elsewhere = "RESOURCE_HOST=192.0.2.1 RESOURCE_PORT=3306\n"
 	s.fails(elsewhere+s.tools.Import, "nonsense;", "max_allowed_packet", "nothing was changed")
 	s.answers("SELECT length(b) FROM files; UPDATE files SET b = left(b, 10000000)", "26000000")
-	s.fails(elsewhere+s.tools.Import, "nonsense;", "the data of before are there again")
+	s.fails(elsewhere+s.tools.Import, "nonsense;", "the previous data has been put back")
 	s.answers("SELECT length(b) FROM files", "10000000")
 }
 
@@ -121,13 +121,13 @@ func TestMariaDBImports(t *testing.T) {
 	t.Parallel()
 	s := start(t, "mariadb")
 	broken := strings.Replace(foreign, "DROP VIEW", "DROP VEIW", 1)
-	s.fails(s.tools.Import, broken, "VEIW", "the data of before are there again")
+	s.fails(s.tools.Import, broken, "VEIW", "the previous data has been put back")
 	s.answers("SHOW TABLES", "")
 	for range 2 { // into an empty database, and into one with tables
 		s.must(s.tools.Import, foreign)
 		s.answers("INSERT INTO orders VALUES (2, 'a'); SELECT s FROM orders JOIN ids USING (id) ORDER BY id", "CREATE DEFINER=`admin`@`%`\nA")
 	}
-	s.fails(s.tools.Import, broken, "VEIW", "the data of before are there again")
+	s.fails(s.tools.Import, broken, "VEIW", "the previous data has been put back")
 	s.answers("SELECT count(*) FROM ids", "2")
 
 	const adminer = "-- Adminer 4.8.1 MySQL 8.0.36 dump\n\ncreate table adm (x int);\n"
@@ -135,7 +135,7 @@ func TestMariaDBImports(t *testing.T) {
 	s.must(s.tools.Import, adminer+"\n-- 2026-01-01 10:00:00\n")
 	const two = "CREATE DATABASE one;\nUSE one;\nCREATE TABLE a (n int);\nCREATE DATABASE two;\nUSE two;\nCREATE TABLE b (n int);\n"
 	s.fails(s.tools.Import, two+"USE mysql;\n", "accounts of this server")
-	s.fails(s.tools.Import, two+"nonsense;", "the data of before are there again")
+	s.fails(s.tools.Import, two+"nonsense;", "the previous data has been put back")
 	s.must(s.tools.Import, two)
 	s.answers("SELECT count(*) FROM adm, one.a, two.b", "0")
 	if left := s.must(s.tools.Console, "SHOW DATABASES"); strings.Contains(left, "slipway") || strings.Contains(left, "shop") {

@@ -77,7 +77,7 @@ func TestAnAppIsRestoredWhole(t *testing.T) {
 		}
 	}
 	out, code := r.Slipway("apps", "restore", "album", "--backup", "one", "--yes", "--no-backup")
-	if t.Log(out); code == 0 || !strings.Contains(out, "no data of album have changed") {
+	if t.Log(out); code == 0 || !strings.Contains(out, "no data of album has changed") {
 		t.Errorf("a restore without its dumps: exit code %d", code)
 	}
 	r.Await("end of the restore's processes", 20*time.Second, func() (string, bool) {

@@ -110,7 +110,7 @@ func (m *migrator) fails(texts ...string) {
 		m.T.Fatalf("exit code %d\n%s", code, out)
 	}
 	m.T.Log(out)
-	contains(m.T, "a failed rehearsal", out, append(texts, "Rehearsal: failed", "the real data are unchanged")...)
+	contains(m.T, "a failed rehearsal", out, append(texts, "Rehearsal: failed", "the real data is unchanged")...)
 	m.runsOnly(before)
 }
 

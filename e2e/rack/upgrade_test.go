@@ -221,7 +221,7 @@ func TestUpgradeThatFails(t *testing.T) {
 	for what, fault := range map[string]func(v *api.VolumeStatus){
 		"the leader": func(*api.VolumeStatus) { r.node.Kill(); r.Launch() },
 		"the new server": func(v *api.VolumeStatus) {
-			w.refuses("are being copied", "exec", "resource-database", "-a", w.app, "--", "true")
+			w.refuses("is being copied", "exec", "resource-database", "-a", w.app, "--", "true")
 			contains(t, "resources", w.Must("resources", "-a", w.app), "upgrading")
 			w.Must("ps", "stop", string(v.Restore.Process), "-a", w.app)
 		},

@@ -201,7 +201,7 @@ func (v *View) NoSwitch(r *api.VolumeRecord) *api.Blocker {
 	parts := append(v.fellows(r), r)
 	for _, part := range parts {
 		if !part.Restore.Filled {
-			return &api.Blocker{Text: fmt.Sprintf("the data of %s are being loaded", part.Name())}
+			return &api.Blocker{Text: fmt.Sprintf("the data of %s is being loaded", part.Name())}
 		}
 	}
 	for _, part := range parts {

@@ -29,7 +29,7 @@ func (c *change) announceSettled(r *api.VolumeRecord, late bool) {
 	switch {
 	case !awaitsAnswer(r):
 	case late:
-		c.event(restoreWord(r)+".unready", r.App, r.Name(), "its new data are in use, but it does not answer")
+		c.event(restoreWord(r)+".unready", r.App, r.Name(), "its new data is in use, but it does not answer")
 	default:
 		c.announceDone(r)
 	}
@@ -77,7 +77,7 @@ func (c *change) goBack(r *api.VolumeRecord, why string) *api.Error {
 	}
 	found := c.DataBefore(r)
 	if found == nil {
-		return api.Errorf(api.CodeConflict, "%s cannot go back to the data of before", r.Name())
+		return api.Errorf(api.CodeConflict, "%s cannot go back to its previous data", r.Name())
 	}
 	g := *found
 	r.Restore.Status, r.Restore.Message, r.Restore.Ended = api.RestoreFailed, why, c.at
@@ -85,6 +85,6 @@ func (c *change) goBack(r *api.VolumeRecord, why string) *api.Error {
 	r.Older = slices.DeleteFunc(r.Older, func(other api.Generation) bool { return other.Number == g.Number })
 	c.event(restoreWord(r)+".failed", r.App, r.Name(), fmt.Sprintf("%s; it goes back to generation %d", why, g.Number))
 	c.endHistory(r)
-	c.use(r, g, "it goes back to the data of before")
+	c.use(r, g, "it goes back to its previous data")
 	return nil
 }

@@ -277,7 +277,7 @@ func (cmd ReadyPreview) apply(c *change) *api.Error {
 		return api.Errorf(api.CodeConflict, "app %s is no preview that waits for its data", a.Name)
 	}
 	if c.unmasked(a.Name) && c.HasOldData(&a) {
-		return api.Errorf(api.CodeConflict, "a node still has the data of preview %s from before they were masked", a.Name)
+		return api.Errorf(api.CodeConflict, "a node still has the data of preview %s from before it was masked", a.Name)
 	}
 	ready := *a.Preview
 	ready.Stage, a.Preview = "", &ready

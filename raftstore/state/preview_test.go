@@ -17,9 +17,9 @@ func TestAPreviewIsReadyOnlyWithoutItsUnmaskedData(t *testing.T) {
 	s.end(old)
 	id, ready := s.record(database).ID, ReadyPreview{App: "shop"}
 	s.refuses(RevertVolume{App: "shop", Volume: id, Generation: 1}, "no older generation 1")
-	s.refuses(ready, "before they were masked")
+	s.refuses(ready, "before it was masked")
 	s.must(DropGeneration{App: "shop", Volume: id, Generation: 1, Processes: []api.ProcessID{"q1"}})
-	s.refuses(ready, "before they were masked") // the node has not removed the files yet
+	s.refuses(ready, "before it was masked") // the node has not removed the files yet
 	s.end("q1")
 	s.must(ready)
 }

@@ -34,7 +34,7 @@ func (cmd PurgeService) apply(c *change) *api.Error {
 	}
 	records := c.VolumesOf(cmd.Key)
 	if len(records) == 0 ||
-		!c.purgeAll(cmd.Processes, Directories(records), "the data of "+cmd.Key.String()+" were deleted") {
+		!c.purgeAll(cmd.Processes, Directories(records), "the data of "+cmd.Key.String()+" was deleted") {
 		return api.NotFound("volume of service", string(cmd.Key.Service), nil)
 	}
 	for _, r := range c.RecordedVolumes(cmd.Key) {

@@ -303,7 +303,7 @@ func (c *change) noteVolumes(before *api.ProcessStatus, p *api.Process) {
 		return
 	case missing:
 		g.Missing = c.at
-		c.event("volume.missing", r.App, r.Name(), "its data are not on node "+g.NodeName+", so it does not start")
+		c.event("volume.missing", r.App, r.Name(), "its data is not on node "+g.NodeName+", so it does not start")
 	default:
 		if !g.Missing.IsZero() {
 			c.event("volume.found", r.App, r.Name(), "on node "+g.NodeName)
@@ -358,6 +358,6 @@ func (c *change) leaveVolumes(n *api.Node) {
 			continue
 		}
 		c.markUsers(r)
-		c.event("volume.lost", r.App, r.Name(), fmt.Sprintf("its data were on node %s, which was removed", n.Name))
+		c.event("volume.lost", r.App, r.Name(), fmt.Sprintf("its data was on node %s, which was removed", n.Name))
 	}
 }

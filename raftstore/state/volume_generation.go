@@ -123,14 +123,14 @@ func (cmd GiveUpVolume) apply(c *change) *api.Error {
 	loss := c.LossOf(&r)
 	if loss == nil {
 		return api.Errorf(api.CodeConflict,
-			"the data of %s are not lost, so nothing was given up; see: slipway volumes -a %s", r.Name(), r.App)
+			"the data of %s is not lost, so nothing was given up; see: slipway volumes -a %s", r.Name(), r.App)
 	}
 	c.event("volume.abandoned", r.App, r.Name(), loss.Cause)
 	if n, ok := c.Node(r.Current.Node); !ok || n.Status == api.NodeDown {
 		c.use(&r, c.nextGeneration(&r, cmd.Suffix), "its volume was given up")
 		return nil
 	}
-	c.resetStandbys(&r, "the data of its database were given up")
+	c.resetStandbys(&r, "the data of its database was given up")
 	r.Current.Used, r.Current.Missing = nil, time.Time{}
 	c.saveVolume(r)
 	for _, p := range c.listAt(&r) {

@@ -14,17 +14,17 @@ func (v *View) LossOf(r *api.VolumeRecord) *api.Loss {
 	case g.Node == "":
 		return nil
 	case !known:
-		l.Cause = fmt.Sprintf("the data of %s were on node %s, which was removed", r.Name(), g.NodeName)
+		l.Cause = fmt.Sprintf("the data of %s was on node %s, which was removed", r.Name(), g.NodeName)
 		if gone, ok := v.Removal(g.Node); ok {
 			l.Since = gone.At
 		}
 	case n.Status == api.NodeDown:
-		l.Since, l.Cause = n.Since, fmt.Sprintf("the data of %s are on node %s, which is down", r.Name(), n.Name)
+		l.Since, l.Cause = n.Since, fmt.Sprintf("the data of %s is on node %s, which is down", r.Name(), n.Name)
 		l.If, l.Next = "if it does not come back", []string{"slipway nodes remove " + string(n.ID)}
 	case !g.Missing.IsZero():
-		l.Since, l.Cause = g.Missing, fmt.Sprintf("the data of %s are missing on node %s, perhaps with a disk",
+		l.Since, l.Cause = g.Missing, fmt.Sprintf("the data of %s is missing on node %s, perhaps because a disk is not mounted",
 			r.Name(), n.Name)
-		l.If = "if they are gone for good"
+		l.If = "if it is gone for good"
 	default:
 		return nil
 	}

@@ -250,7 +250,7 @@ func (cmd EndMove) apply(c *change) *api.Error {
 	default:
 		into := r.Move.Into
 		r.Move.Status, r.Move.Ended, r.Current.Moved = api.MoveDone, c.at, true
-		c.event("move.done", r.App, r.Name(), fmt.Sprintf("its data are on node %s, as generation %d", into.NodeName,
+		c.event("move.done", r.App, r.Name(), fmt.Sprintf("its data is on node %s, as generation %d", into.NodeName,
 			into.Number))
 		c.use(&r, into, "its volume has moved")
 	}

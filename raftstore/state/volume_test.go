@@ -303,7 +303,7 @@ func TestLostVolumesHaveAWayBack(t *testing.T) {
 	s.start(uploads, 1, "n1")
 	giveUp := GiveUpVolume{App: "shop", Volume: s.record(uploads).ID, Suffix: "x"}
 	s.next(uploads)
-	s.refuses(giveUp, "are not lost")
+	s.refuses(giveUp, "is not lost")
 	s.must(SetNodeStatus{Node: "n1", Status: api.NodeDown})
 	s.next(database, "slipway nodes remove n1", "slipway volumes give-up db -a shop")
 	s.backUp("K1", "ann", "K0")

@@ -171,7 +171,7 @@ func (cmd PauseDatabase) apply(c *change) *api.Error {
 		last.Import.Paused, last.Import.Source = c.at, r.Current.Number
 	}
 	c.saveVolume(r)
-	c.restartDatabase(&r, "its data are copied to "+r.Restore.Destination())
+	c.restartDatabase(&r, "its data is being copied to "+r.Restore.Destination())
 	word := restoreWord(&r)
 	c.event(word+".paused", r.App, r.Name(), "it accepts no connections until the "+word+" has ended")
 	return nil

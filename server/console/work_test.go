@@ -164,7 +164,7 @@ func (f *fakeRack) records() []api.VolumeStatus {
 		{VolumeRecord: api.VolumeRecord{ID: "V2", App: "shop", Service: "web", Current: api.Generation{NodeName: "node-3"},
 			Backups: []api.VolumeBackup{{ID: "K9", Status: api.BackupProved, Created: f.ago(7 * time.Hour), Files: 12_840,
 				Size: 1800 * api.MiB}}},
-			Loss: sick(f, &api.Loss{Cause: "its data are on node node-3, which is down", Backup: "the last backup is 7 h old",
+			Loss: sick(f, &api.Loss{Cause: "its data is on node node-3, which is down", Backup: "the last backup is 7 h old",
 				Next: []string{"slipway volumes restore web -a shop"}})},
 	}
 }

@@ -110,14 +110,14 @@ func (s *Server) RemoveNode(ctx context.Context, r *pb.NodeRequest) error {
 		spec, ok := v.Spec(p.Release, p.Service)
 		if ok && p.Kind == api.KindService && spec.Pinned() && n.Status == api.NodeReady {
 			return api.Errorf(api.CodeConflict,
-				"node %s runs %s, whose data would be lost; move them with: slipway nodes drain %s; to lose them instead, stop its agent, and remove the node when it is no longer ready",
+				"node %s runs %s, whose data would be lost; move it with: slipway nodes drain %s; to give up the data instead, stop its agent, and remove the node when it is no longer ready",
 				n.Name, p.Key(), n.ID)
 		}
 	}
 	for _, record := range v.VolumesOn(n.ID) {
 		if record.Moving() { // its copies may have stopped already
 			return api.Errorf(api.CodeConflict,
-				"the data of %s have not left node %s yet, and would be lost; wait for their move: slipway volumes -a %s",
+				"the data of %s has not left node %s yet, and would be lost; wait for the move: slipway volumes -a %s",
 				record.Key(), n.Name, record.App)
 		}
 	}

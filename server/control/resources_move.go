@@ -183,7 +183,7 @@ func (m *move) target(now time.Time) error {
 		m.Waiting = r.Waits(m.Name)
 	case !r.Spare:
 		return api.Errorf(api.CodeConflict,
-			"AWS has older data of resource %s, which the move would replace; if nobody needs them, delete them first: slipway resources delete %s -a %s",
+			"AWS has older data of resource %s, which the move would replace; if you do not need that data, delete it first: slipway resources delete %s -a %s",
 			m.Name, r.ID, m.app.Name)
 	case !r.Usable() && r.Problem != "" && now.Sub(r.ProblemSince) > refusedMax:
 		return api.Errorf(api.CodeUnavailable,

@@ -105,7 +105,7 @@ func (m *move) targetInRack() error {
 		}
 	case len(m.v.VolumesOf(key)) > 0 && !m.spareVolume():
 		return api.Errorf(api.CodeConflict,
-			"the rack has older data of resource %s, which the move would replace; if nobody needs them, delete them first: slipway resources delete %s -a %s",
+			"the rack has older data of resource %s, which the move would replace; if you do not need that data, delete it first: slipway resources delete %s -a %s",
 			m.Name, key.Service, m.app.Name)
 	default:
 		m.Takes, m.Waiting = "a minute", string(m.Name)+": the rack starts it in a moment"

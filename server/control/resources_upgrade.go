@@ -119,7 +119,7 @@ func imageName(v *state.View, app api.AppName, spec *api.ServiceSpec) string {
 func checkPaused(v *state.View, p *api.Process) error {
 	for _, r := range v.RecordedVolumes(p.Key()) {
 		if r.Isolated() && p.Kind == api.KindService {
-			return api.Errorf(api.CodeConflict, "the data of %s are being copied to %s; wait for that: slipway volumes -a %s",
+			return api.Errorf(api.CodeConflict, "the data of %s is being copied to %s; wait for that: slipway volumes -a %s",
 				r.Name(), r.Restore.Destination(), r.App)
 		}
 	}

@@ -18,7 +18,7 @@ func TestDiskFills(t *testing.T) {
 	r.want()
 	r.apply(reportDisk(api.DiskFilling, 2*api.GiB))
 	filling := r.want("disk/n1 filling")[0]
-	r.says(filling, "80 % used, 2 GiB of 10 GiB free", "slipway rack disk --free", "slipway nodes info n1")
+	r.says(filling, "80% used, 2 GiB of 10 GiB free", "slipway rack disk --free", "slipway nodes info n1")
 	r.apply(reportDisk(api.DiskNearlyFull, api.GiB))
 	if nearly := r.want("disk/n1 nearly-full")[0]; filling.Urgent || !nearly.Urgent {
 		t.Errorf("urgent: %+v, then %+v", filling, nearly)

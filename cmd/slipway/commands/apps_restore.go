@@ -116,6 +116,6 @@ func (s CLI) sayWayBack(app api.AppName, before api.BackupID, parts []api.Volume
 		}
 	}
 	if len(commands) > 0 {
-		s.Say("What the nodes have of the old data is kept for a day; to go back: %s", strings.Join(commands, "; "))
+		s.Say("The old data on the nodes is kept for a day; to go back: %s", strings.Join(commands, "; "))
 	}
 }

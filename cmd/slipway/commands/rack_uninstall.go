@@ -55,10 +55,10 @@ func (s CLI) uninstallCommand() *cobra.Command {
 }
 
 func (s CLI) uninstallHosts(ctx context.Context, hosts []string, options machines.Options, deleteData, yes bool) error {
-	will := "Their data stay in /var/lib/slipway."
+	will := "Their data stays in /var/lib/slipway."
 	after := will + " To bring the rack back, type its slipway rack install again."
 	if deleteData {
-		will = "ALL THEIR DATA ARE DELETED: databases, volumes, and the backups on them."
+		will = "ALL THEIR DATA WILL BE DELETED: databases, volumes, and the backups on them."
 		after = "To forget the login of the rack: slipway logout"
 	}
 	confirm := func(lines []string) error {

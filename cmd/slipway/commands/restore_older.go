@@ -155,7 +155,7 @@ func (s CLI) awaitRestored(ctx context.Context, rack *client.Client, begun []api
 		into := begun[i].Restore.Into.Number
 		now, err := s.awaitVolume(ctx, rack, &begun[i], func(v *api.VolumeStatus) (bool, error) {
 			if last := v.Restore; last != nil && last.Into.Number == into && last.Status == api.RestoreFailed {
-				return false, api.Errorf(api.CodeConflict, "%s was not restored: %s; no data of %s have changed", v.Name(),
+				return false, api.Errorf(api.CodeConflict, "%s was not restored: %s; no data of %s has changed", v.Name(),
 					last.Message, v.App)
 			}
 			return v.AwaitRestore(into, !ready || v.Ready || v.Idle, s.Now())

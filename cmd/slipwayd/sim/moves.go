@@ -97,7 +97,7 @@ func (w *World) checkCopied(v *state.View, k api.ServiceKey) {
 	runs := func(p *api.Process) bool { return p.Desired == api.DesiredRun }
 	for _, r := range v.RecordedVolumes(k) {
 		if r.Paused() != "" && slices.ContainsFunc(v.UsersOf(r), runs) {
-			w.fail("a process of %s is to run on data that are paused for a move", k)
+			w.fail("a process of %s is to run on data that is paused for a move", k)
 		}
 	}
 }

@@ -275,11 +275,11 @@ func (c *converter) resource(s types.ServiceConfig, d *database) {
 		case v.Type == types.VolumeTypeBind && err == nil:
 			c.data = appendNew(c.data, rel)
 			if c.look(rel).files > 0 {
-				bring = fmt.Sprintf(". The data in ./%s are NOT sent; to bring them, make a dump and run: slipway resources "+
+				bring = fmt.Sprintf(". The data in ./%s is NOT sent; to import it, make a dump and run: slipway resources "+
 					"import %s -f DUMP", filepath.ToSlash(rel), name)
 			}
 		case v.Type == types.VolumeTypeBind:
-			bring = fmt.Sprintf(". Its data are not in %s, but in a volume of the rack; to bring old ones, make a dump and "+
+			bring = fmt.Sprintf(". Its data is not in %s, but in a volume of the rack; to import the old data, make a dump and "+
 				"run: slipway resources import %s -f DUMP", cmp.Or(c.rooted[v.Source], c.short(v.Source)), name)
 		}
 	}

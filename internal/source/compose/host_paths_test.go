@@ -124,7 +124,7 @@ func TestADatabaseInADirectoryOfTheHost(t *testing.T) {
 	const db = "  db: {image: redis, volumes: [~/app/db:/data]}\n"
 	d := deploy(t, Options{Dir: project(t, "services:\n  web: {image: web, volumes: [~/app:/app]}\n"+db)})
 	equal(t, d.Services, []string{"resource db", "service web"})
-	d.says(t, "Its data are not in ~/app/db", "the volume of ~/app does not have the data of the resource db")
+	d.says(t, "Its data is not in ~/app/db", "the volume of ~/app does not have the data of the resource db")
 	d = deploy(t, Options{Dir: project(t, "services:\n  web: {image: web, volumes: [~/app/db/:/db]}\n"+db)})
 	contains(t, d.Manifest, "app-db:/db", "app-db:/data")
 }

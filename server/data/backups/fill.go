@@ -113,7 +113,7 @@ func (r *Runner) fillWith(ctx context.Context, h helper.Helper, load func(contex
 	if err := r.loadIn(ctx, h, load); err != nil {
 		return err
 	}
-	switch p, err := r.helpers.ShutDown(ctx, h.ID, "the data have been loaded", restoreMax); {
+	switch p, err := r.helpers.ShutDown(ctx, h.ID, "the data has been loaded", restoreMax); {
 	case err != nil:
 		return fmt.Errorf("process %s, which loaded the data, did not stop: %w", h.ID, err)
 	case p.Observed.State != api.StateExited || p.Observed.OOM || p.Observed.ExitCode == killed ||

@@ -122,7 +122,7 @@ func backupsBeside(v *state.View, r *api.VolumeRecord, a *api.Archive) []source 
 	for i, s := range all {
 		switch at := trueAt(s); {
 		case a.Replaced.After(at):
-			all[i].short = "its data were replaced at " + stamp(a.Replaced) + ", and this backup has those of before"
+			all[i].short = "its data was replaced at " + stamp(a.Replaced) + ", and this backup is from before that"
 		case a.Through.After(at):
 			all[i].short = "it ran until " + stamp(a.Through) + " or later, but its archive could not restore that"
 		}

@@ -105,7 +105,7 @@ func (r *rehearsal) run(ctx context.Context) {
 		if !ok {
 			f.Failure = &api.Failure{Reason: "the rehearsal could not be done: " + err.Error()}
 		}
-		f.Reason += "; the real data are unchanged"
+		f.Reason += "; the real data is unchanged"
 		r.result.Status, r.failure = api.RehearsalFailed, f.Failure
 	}
 	if ctx.Err() == nil && r.put(ctx) == nil { // otherwise it was stopped, or the next leader begins anew

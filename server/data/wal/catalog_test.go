@@ -171,7 +171,7 @@ func TestTheLatestPointSaysWhatItLacks(t *testing.T) {
 // TestReplacedDataAreNotTheLatest: a node may be lost right after a restore, before any WAL of the new data has come.
 func TestReplacedDataAreNotTheLatest(t *testing.T) {
 	l := archived().days(1, proved)
-	if p, err := l.catalog().latest(epoch, hour(25)); err != nil || !strings.Contains(p.Short, "were replaced at") {
+	if p, err := l.catalog().latest(epoch, hour(25)); err != nil || !strings.Contains(p.Short, "was replaced at") {
 		t.Errorf("%+v, %v", p, err)
 	}
 	if p, err := l.begin().base(untried).catalog().latest(epoch, hour(25)); err != nil || p.Short != "" {

@@ -110,7 +110,7 @@ func (a archive) unpack(ctx context.Context, b *base, into target) error {
 	if flavour != b.flavour {
 		words := strings.NewReplacer("_", " ")
 		return api.Errorf(api.CodeConflict,
-			"the data of that time are those of Postgres %s, and the image has Postgres %s; add a database with the image of that time to the manifest, and restore with --to",
+			"the data of that time is from Postgres %s, and the image has Postgres %s; add a database with the image of that time to the manifest, and restore with --to",
 			words.Replace(b.flavour), words.Replace(flavour))
 	}
 	return pipe(ctx, func(w io.Writer) error { return a.copyBase(ctx, b, w) }, func(r io.Reader) error {

@@ -36,7 +36,7 @@ func (c catalog) latest(known, replaced time.Time) (api.Point, error) {
 	r := all[len(all)-1]
 	p := r.point(r.window().To, r.run.end)
 	if c.outdated(replaced) {
-		p.Short = fmt.Sprintf("its data were replaced at %s, and the archive has only those of before",
+		p.Short = fmt.Sprintf("its data was replaced at %s, and the archive has only the data from before that",
 			api.FormatMoment(replaced))
 	} else if known = later(known, c[slices.Index(c, r.history):].through()); known.After(p.At) {
 		why := "a file of the WAL between the two is missing"

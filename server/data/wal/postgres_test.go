@@ -245,7 +245,7 @@ func TestProofs(t *testing.T) {
 	wrong := a.catalog().reaches()[0]
 	wrong.base.flavour = "9_other"
 	got, err := a.prove(t.Context(), wrong, wrong.base.end, target{database: newServer(t)})
-	if a.fails(err, "those of Postgres 9 other", "--to"); got != untried {
+	if a.fails(err, "is from Postgres 9 other", "--to"); got != untried {
 		t.Errorf("in another image, a base backup is %q", got)
 	}
 	a.fails(a.load(t.Context(), a.latest(), target{database: db}), "a database runs")

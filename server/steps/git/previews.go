@@ -114,9 +114,9 @@ func (p *pass) mask(r *api.GitRun, a *api.App) {
 	d, deployed := p.v.Deployment(a.Deployment)
 	switch {
 	case p.g.Previews.Mask == "":
-		p.abandon(r, a, "its data were not masked yet, and previews have no mask command any more")
+		p.abandon(r, a, "its data had not been masked yet, and previews have no mask command any more")
 	case slices.ContainsFunc(p.v.Backups(a.Name, ""), func(b *api.Backup) bool { return !isMasked(b) }):
-		p.abandon(r, a, "somebody has backed up its data before they were masked")
+		p.abandon(r, a, "somebody has backed up its data before it was masked")
 	case len(builds) == 0:
 		p.task(Import, r.Number)
 	case builds[0].Status == api.BuildFailed:
@@ -158,11 +158,11 @@ func (p *pass) reload(r *api.GitRun, a *api.App) {
 		switch b := backups[i]; {
 		case b.Status == api.BackupRunning, volume.Restoring():
 		case !b.Status.Kept():
-			p.abandon(r, a, fmt.Sprintf("the masked data of %s were not backed up: %s", volume.Name(), b.Message))
+			p.abandon(r, a, fmt.Sprintf("the masked data of %s was not backed up: %s", volume.Name(), b.Message))
 		case restore.Backup != b.ID || state.Interrupted(restore):
 			p.do(state.BeginRestore{Key: volume.Key(), Backup: b.ID, Suffix: p.IDs.Suffix()})
 		case restore.Status != api.RestoreDone:
-			p.abandon(r, a, fmt.Sprintf("the masked data of %s were not restored: %s", volume.Name(), restore.Message))
+			p.abandon(r, a, fmt.Sprintf("the masked data of %s was not restored: %s", volume.Name(), restore.Message))
 		case p.switched(volume):
 			continue
 		}

@@ -109,7 +109,7 @@ func awaitData(v *state.View, c *state.Clone) CloneStep {
 		switch {
 		case r.Restore == nil || r.Restore.Set != c.Backup:
 		case r.Restore.Status == api.RestoreFailed:
-			return failClone(c, fmt.Sprintf("the data of %s were not copied: %s", r.Name(), r.Restore.Message))
+			return failClone(c, fmt.Sprintf("the data of %s was not copied: %s", r.Name(), r.Restore.Message))
 		case r.Restoring():
 			if b := noRoom(v, r); b != nil {
 				return CloneStep{WaitsFor: b}

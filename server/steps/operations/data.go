@@ -40,7 +40,7 @@ func ofRestore(v *state.View, parts []*api.VolumeRecord) api.Operation {
 		op.Backup, problem = course.Before, ""
 	}
 	if why := cmp.Or(course.Unsaved, problem); why != "" {
-		op.Message = "the data that it replaces were not backed up: " + why
+		op.Message = "the data that it replaces was not backed up: " + why
 	}
 	switch last.Status {
 	case api.RestoreFailed:
@@ -78,7 +78,7 @@ func failedRestore(op api.Operation, parts []*api.VolumeRecord) api.Operation {
 	if courseOf(r.Restore.Course).Reason == api.ReasonUnsaved {
 		err = errors.New(r.Restore.Message)
 	} else if op.Object == "" {
-		err = fmt.Errorf("%s was not restored: %s; no data of %s have changed", r.Name(), r.Restore.Message, r.App)
+		err = fmt.Errorf("%s was not restored: %s; no data of %s has changed", r.Name(), r.Restore.Message, r.App)
 	}
 	return ended(op, r.Restore.Ended, false, err.Error(), courseOf(r.Restore.Course).Reason)
 }

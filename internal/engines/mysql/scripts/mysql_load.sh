@@ -108,7 +108,7 @@ back() {
 	test -z "${disposable-}" || exit $failure
 	test -n "$RESOURCE_HOST" || added | sed 's/`/``/g; s/.*/DROP DATABASE `&`;/' | ask
 	ask_once <"$work/before" || fail 'the previous data cannot be reloaded; restore a backup'
-	echo 'the data of before are there again' >&2
+	echo 'the previous data has been put back' >&2
 	exit $failure
 }
 

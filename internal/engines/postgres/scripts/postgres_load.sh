@@ -134,7 +134,7 @@ END
 	swap
 	grep -q '^--: ' "$work/settings" || return 0
 	load postgres sed -n -e 's/^--: //p' -e '$a\
-SELECT pg_reload_conf();' "$work/settings" || { code=$?; echo 'the data were replaced, but not the settings of ALTER SYSTEM' >&2; exit $code; }
+SELECT pg_reload_conf();' "$work/settings" || { code=$?; echo 'the data was replaced, but not the settings of ALTER SYSTEM' >&2; exit $code; }
 }
 
 # The commit of swap writes everything before it to the disk.
