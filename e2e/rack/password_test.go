@@ -76,7 +76,7 @@ func TestNewPassword(t *testing.T) {
 			w.Must("volumes", "revert", "database", "--yes", "-a", w.app)
 			w.isLockedOut(first)
 			w.isLockedOut(second)
-			w.info(w.app, "database", "Password     changed", "Connections  ")
+			w.info(w.app, "database", "Password changed", "Connections ")
 			if all := w.backups(w.app); slices.ContainsFunc(all, func(b api.Backup) bool { return b.Status != api.BackupProved }) {
 				t.Errorf("the backups are %+v", all)
 			}

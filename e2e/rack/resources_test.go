@@ -103,7 +103,8 @@ func (r *rack) info(app, resource string, texts ...string) {
 	r.T.Helper()
 	r.Await("information about "+resource, 30*time.Second, func() (string, bool) {
 		out := r.Must("resources", "info", resource, "-a", app)
-		missing := slices.IndexFunc(texts, func(text string) bool { return !strings.Contains(out, text) })
+		words := strings.Join(strings.Fields(out), " ") // the width of the first column depends on the rows
+		missing := slices.IndexFunc(texts, func(text string) bool { return !strings.Contains(words, text) })
 		return out, missing < 0
 	})
 }
@@ -118,7 +119,7 @@ func (r *rack) backsUp(app string, sql func(string) string) {
 	}
 	good := string(all[1].ID)
 	r.info(app, "database", good+" proved, 1 table with 1000 rows", "MiB of 128 MiB", " of 100")
-	r.info(app, "cache", "of 32 MiB", "Connections  ")
+	r.info(app, "cache", "of 32 MiB", "Connections ")
 	contains(r.T, "the dump of a backup", r.Must("resources", "backups", "get", good, "-a", app), "CREATE TABLE public.visits", "database dump complete")
 
 	sql("DELETE FROM visits; CREATE TABLE since (a int)")
