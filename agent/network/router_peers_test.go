@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"regexp"
+	"strconv"
 	"testing"
 	"time"
 
@@ -70,5 +72,26 @@ func TestRoutersProbeOnEveryKindOfNetwork(t *testing.T) {
 				expect("[n2 n3 n4] [] true false")
 			}
 		})
+	}
+}
+
+// A kernel sends one ICMP error a second to each address. If a router used them all up on a closed port, the agent's
+// path tests would get no answer.
+func TestAClosedRouterPortIsRarelyAsked(t *testing.T) {
+	t.Parallel()
+	hosts, _ := rack(t, 2, DirectAlways)
+	commands(t, hosts[1].ns, "nft add table ip t ; add chain ip t in { type filter hook prerouting priority -500 ; } ; "+
+		fmt.Sprintf("add rule ip t in udp dport %d counter ; ", peers.Port)+"add rule ip t in icmp type echo-request counter")
+	hosts[0].monitor(1)
+	var questions, echoes int
+	await.For(t, "five probes", time.Minute, func() (string, bool) {
+		out := commands(t, hosts[1].ns, "nft list chain ip t in")
+		counts := regexp.MustCompile(`packets (\d+)`).FindAllStringSubmatch(out, 2)
+		questions, _ = strconv.Atoi(counts[0][1])
+		echoes, _ = strconv.Atoi(counts[1][1])
+		return out, echoes >= 5
+	})
+	if questions == 0 || questions >= echoes-1 {
+		t.Errorf("%d probes asked the closed port %d times", echoes, questions)
 	}
 }

@@ -101,7 +101,7 @@ func (l *link) send(probes []probe, question []byte) {
 	var err error
 	for _, p := range probes {
 		to := gateway(p.Subnet)
-		if l.udp != nil {
+		if p.question && l.udp != nil {
 			err = errors.Join(err, sendTo(l.udp, question, to, usualTTL))
 		}
 		if p.echo {

@@ -74,7 +74,7 @@ func decode(b []byte, from netip.Addr) (m message, ok bool) {
 }
 
 // Types of ICMP messages (RFC 792).
-const icmpEchoReply, icmpEcho, icmpTimeExceeded = 0, 8, 11
+const icmpEchoReply, icmpUnreachable, icmpEcho, icmpTimeExceeded = 0, 3, 8, 11
 
 // echoRequest has a fixed identifier and sequence number, and thus a fixed checksum.
 var echoRequest = []byte{icmpEcho, 0, 0x84, 0x93, 0x73, 0x6c, 0, 0}
@@ -89,4 +89,11 @@ func decodeICMP(b []byte, from netip.Addr) (probed netip.Addr, ok bool) {
 		return netip.AddrFrom4([4]byte(b[quotedDestination:])), true
 	}
 	return probed, false
+}
+
+// isRefusal reports whether an ICMP message says that nothing listens on the routers' port.
+func isRefusal(b []byte) bool {
+	const codePort, quotedPort = 3, 8 + 20 + 2 // a question has no IP options
+	return len(b) >= quotedPort+2 && b[0] == icmpUnreachable && b[1] == codePort &&
+		binary.BigEndian.Uint16(b[quotedPort:]) == Port
 }

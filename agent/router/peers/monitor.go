@@ -244,13 +244,16 @@ func (m *Monitor) onMessage(b []byte, from netip.Addr) (answer []byte) {
 	case got.version < m.watch.version:
 		m.readLocked()
 	}
+	p.hearQuestion()
 	return m.watch.answer(got, time.Now()).encode()
 }
 
 func (m *Monitor) onICMP(b []byte, from netip.Addr) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	if probed, ok := decodeICMP(b, from); ok {
-		m.mu.Lock()
-		defer m.mu.Unlock()
 		m.watch.hearKernel(probed, from, time.Now())
+	} else if isRefusal(b) {
+		m.watch.hearRefusal(from, time.Now())
 	}
 }

@@ -20,6 +20,9 @@ const (
 	batchMax = 32
 	// frozenFor is how long a peer that seems frozen is avoided before it gets requests again.
 	frozenFor = 10 * time.Second
+	// closedFor is how long a peer is not asked after its kernel has said that no router listens. The kernel sends only
+	// one ICMP error a second, and the agent's path tests need some of them.
+	closedFor = 10 * time.Second
 	// slack allows for a timer that fires a little earlier than the one before it.
 	slack = retryEvery / 2
 )
@@ -38,25 +41,30 @@ type peer struct {
 	wanted        bool    // it is probed ahead of its turn
 	stalls        int     // rounds in a row in which requests waited for it and none was answered
 	frozen        time.Time
+	closed        time.Time // when its kernel last refused a question; zero if its router has been heard since
 }
+
+// hasRouter reports whether the peer's router is expected to answer: it has not been stopped or downgraded.
+func (p *peer) hasRouter() bool { return p.spoke && p.echoes && p.closed.IsZero() }
 
 func (p *peer) unreached() bool { return p.missed > triesMax }
 
 // undecided reports whether the node or its router owes an answer, and has not used up its tries.
 func (p *peer) undecided() bool {
-	return !p.unreached() && (p.missed > 0 || p.spoke && p.unanswered > 0 && p.unanswered <= triesMax)
+	return !p.unreached() && (p.missed > 0 || p.hasRouter() && p.unanswered > 0 && p.unanswered <= triesMax)
 }
 
-// probe says what to send to a peer besides the question for its router.
+// probe says what to send to a peer.
 type probe struct {
 	Peer
+	question bool // for its router
 	echo     bool // an echo request for its gateway
 	expiring bool // a packet whose TTL ends there, which every version answers, but only once a second
 }
 
 // probe records that the peer is probed now.
 func (p *peer) probe(now time.Time) probe {
-	out := probe{Peer: p.Peer, echo: !p.spoke || p.unanswered > 0}
+	out := probe{Peer: p.Peer, question: now.Sub(p.closed) >= closedFor, echo: !p.spoke || p.unanswered > 0}
 	if p.echoes {
 		out.expiring = p.missed%patience == patience-1 // it may have been downgraded
 	} else {
@@ -173,11 +181,16 @@ func (w *watch) hearKernel(probed, from netip.Addr, now time.Time) {
 	case probed == gateway(p.Subnet):
 		p.echoes = true
 	case p.missed >= patience:
-		// Only expiring packets are answered, so the peer has been downgraded. From now on it is probed less often, and
-		// the silence of its router is no sign that it is frozen.
-		p.echoes, p.spoke = false, false
+		p.echoes = false // only expiring packets are answered, so the peer has been downgraded
 	}
 	w.hear(p, now)
+}
+
+// hearRefusal records that a peer's kernel has answered a question with "port unreachable".
+func (w *watch) hearRefusal(from netip.Addr, now time.Time) {
+	if p := w.peerAt(from); p != nil && from == gateway(p.Subnet) {
+		p.closed = now
+	}
 }
 
 // hearRouter records the answer of a peer's router.
@@ -186,8 +199,17 @@ func (w *watch) hearRouter(p *peer, m message, now time.Time) {
 	p.echoes, p.spoke = true, true
 	p.unanswered = 0
 	p.frozen = time.Time{}
+	p.closed = time.Time{}
 	p.last = m
 	w.compare(m, now)
+}
+
+// hearQuestion records that a peer's router has asked this one, so its port is open again.
+func (p *peer) hearQuestion() {
+	if !p.closed.IsZero() {
+		p.closed = time.Time{}
+		p.unanswered = min(p.unanswered, 1) // it gets new tries
+	}
 }
 
 // Activity is what the requests of one round have shown about a node.
@@ -212,7 +234,7 @@ func (w *watch) observe(all map[netip.Prefix]Activity, now time.Time) {
 		switch {
 		case a.Answered:
 			p.frozen = time.Time{}
-		case p.spoke && p.unanswered > triesMax && p.stalls >= 2 && !p.unreached():
+		case p.hasRouter() && p.unanswered > triesMax && p.stalls >= 2 && !p.unreached():
 			p.frozen = now
 		}
 	}

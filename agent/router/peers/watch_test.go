@@ -16,6 +16,7 @@ import (
 type remote struct {
 	dead, mute bool // nothing answers; only the kernel does
 	old        bool // version 0.4: it answers only expiring packets, one a second with a burst of six
+	closed     bool // no router listens, and the kernel refuses questions within the same limit
 	spent      time.Time
 	says       message
 }
@@ -60,7 +61,10 @@ func (w *world) deliver(p probe) {
 	if r.dead {
 		return
 	}
-	if !r.old && !r.mute && w.arrives() && w.arrives() {
+	if p.question && r.closed && w.arrives() && r.sendsError(w.now) && w.arrives() {
+		w.hearRefusal(from, w.now)
+	}
+	if p.question && !r.old && !r.mute && !r.closed && w.arrives() && w.arrives() {
 		w.hearRouter(w.peerAt(from), r.says, w.now)
 	}
 	if p.echo && !r.old && w.arrives() && w.arrives() {
@@ -155,17 +159,20 @@ func TestLossAndPausesRemoveNoPeer(t *testing.T) {
 
 // The agent tests the path to a peer with expiring packets too. If the router uses up the answers of the peer's kernel,
 // the rack reports a broken network that works.
-func TestTheAgentsTestsOfAnOldPeerAreAnswered(t *testing.T) {
-	for name, versions := range map[string][]bool{
-		"never upgraded":   {true},
-		"downgraded":       {false, true},
-		"downgraded twice": {false, true, false, true},
+func TestTheAgentsPathTestsAreAnswered(t *testing.T) {
+	for name, phases := range map[string][]remote{
+		"never upgraded":       {{old: true}},
+		"downgraded":           {{}, {old: true}},
+		"downgraded twice":     {{}, {old: true}, {}, {old: true}},
+		"its router stops":     {{}, {closed: true}, {}, {closed: true}},
+		"it has no router":     {{closed: true}},
+		"tracked by conntrack": {{}, {old: true, closed: true}},
 	} {
 		for _, seen := range []Activity{{}, {Waiting: true}, {Failed: true}} {
 			w := newWorld(2, 0)
 			w.activity = map[netip.Prefix]Activity{subnet(0): seen}
-			for _, old := range versions {
-				w.remotes[0].old = old
+			for _, phase := range phases {
+				w.remotes[0].old, w.remotes[0].closed = phase.old, phase.closed
 				for i := range 60 {
 					if w.within(5*time.Second+w.jitter(), w.is(0, Unreached)) {
 						t.Errorf("%s, %+v: the peer is avoided after %d tests", name, seen, i)
@@ -184,13 +191,26 @@ func TestTheAgentsTestsOfAnOldPeerAreAnswered(t *testing.T) {
 func TestAPeerThatIsUpgradedAgainCanFreeze(t *testing.T) {
 	w := newWorld(2, 0)
 	for _, old := range []bool{false, true, false} {
-		w.remotes[0].old = old
+		w.remotes[0].old, w.remotes[0].closed = old, old
 		w.pass(time.Minute)
 	}
 	w.remotes[0].mute = true
 	w.activity = map[netip.Prefix]Activity{subnet(0): {Waiting: true}}
 	if !w.within(5*time.Second, w.is(0, Unreached)) {
 		t.Error("the frozen peer is not avoided")
+	}
+}
+
+func TestARestartedRouterIsAskedAtOnce(t *testing.T) {
+	w := newWorld(1, 0)
+	w.pass(time.Minute)
+	w.remotes[0].closed = true
+	w.pass(closedFor + 3*time.Second)
+	w.remotes[0].closed = false
+	w.remotes[0].says.version = 11
+	w.peers[0].hearQuestion()
+	if !w.within(roundEvery+slack, func() bool { return w.peers[0].last.version == 11 }) {
+		t.Error("its newer table is not noticed")
 	}
 }
 
@@ -328,6 +348,9 @@ func FuzzDecode(f *testing.F) {
 		from := gateway(subnet(1))
 		if probed, ok := decodeICMP(b, from); ok != probed.IsValid() {
 			t.Errorf("as ICMP: %v, %t", probed, ok)
+		}
+		if _, answers := decodeICMP(b, from); answers && isRefusal(b) {
+			t.Error("a refusal counts as an answer")
 		}
 		m, ok := decode(b, from)
 		if again, _ := decode(m.encode(), from); ok && !reflect.DeepEqual(m, again) {
