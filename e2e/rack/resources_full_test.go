@@ -2,6 +2,7 @@ package rack
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -81,7 +82,11 @@ func TestAFullPoolerAndAFullRedis(t *testing.T) {
 		t.Error(err)
 	}
 	r.awaitFull(app)
-	contains(t, "an idle pool", r.Must("resources", "top", "database", "-a", app), "20 of 20 connections")
+	// PgBouncer closes a connection if its client leaves in the middle of a query, as the agent's test query may.
+	idle := regexp.MustCompile(`pooler: (19|20) of 20 connections, 0 busy`)
+	if out := r.Must("resources", "top", "database", "-a", app); !idle.MatchString(out) {
+		t.Errorf("the pool is not open and idle:\n%s", out)
+	}
 	if after := servers(); !slices.Equal(before, after) {
 		t.Errorf("the servers were %s, and are now %s", before, after)
 	}
