@@ -94,10 +94,17 @@ func (r *isolated) copies(app string) (running []api.ProcessInfo) {
 	return running
 }
 
-// run runs a line of the shell in a process, and returns what it prints.
+// run runs a line of the shell in a process, and returns what it prints. A node registers again when a firewall begins
+// or ceases to be its fault, and cannot be reached for that moment.
 func (r *isolated) run(p api.ProcessInfo, line string) string {
 	var out strings.Builder
-	_, err := r.Exec(r.T.Context(), p.App, client.Exec{Process: p.ID, Command: []string{"sh", "-c", line + " 2>&1"}}, client.Streams{Out: &out})
+	var err error
+	exec := client.Exec{Process: p.ID, Command: []string{"sh", "-c", line + " 2>&1"}}
+	r.Await("a connection to node "+string(p.Node), 10*time.Second, func() (string, bool) {
+		out.Reset()
+		_, err = r.Exec(r.T.Context(), p.App, exec, client.Streams{Out: &out})
+		return fmt.Sprint(err), api.CodeOf(err) != api.CodeUnavailable
+	})
 	r.must(err)
 	return out.String()
 }

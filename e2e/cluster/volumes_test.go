@@ -149,7 +149,13 @@ func TestVolumesLeaveTheirNode(t *testing.T) {
 		out, _ := r.Slipway("status", "-a", ledgerApp)
 		return out, strings.Contains(out, advice)
 	})
-	slip("nodes remove " + second.Name())
+	r.Await("the end of the writer's lease", 2*time.Minute, func() (string, bool) {
+		out, code := r.Slipway("nodes", "remove", second.Name())
+		if code != 0 && !strings.Contains(out, "when its lease has ended") {
+			t.Fatalf("the node is not removed:\n%s", out)
+		}
+		return out, code == 0
+	})
 	slip("volumes restore notes --yes")
 	if n := r.countNotes(); n < before || n > after {
 		t.Errorf("the volume has %d notes, and its backup began between %d and %d", n, before, after)
