@@ -99,6 +99,11 @@ func TestGiteaByCompose(t *testing.T) {
 		"admin_name": "skipper", "admin_email": "skipper@example.com",
 		"admin_passwd": password, "admin_confirm_passwd": password,
 	})
+	// Gitea closes its port while it installs. Requests that failed for that long would be a trouble for ten minutes.
+	forge.Await("the end of the installation", 2*time.Minute, func() (string, bool) {
+		log, _ := forge.Slipway("logs", "--no-follow", "-n", "1000", "-a", forge.name)
+		return log, strings.Contains(log, "SSH server started")
+	})
 	forge.awaitPage("/explore/users", "skipper", time.Minute)
 	forge.open("/repo/create").submit("repo_name", fields{"repo_name": "harbour", "uid": "1"}).shows("git push")
 
