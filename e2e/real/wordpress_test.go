@@ -16,11 +16,14 @@ func TestWordPress(t *testing.T) {
 	oldest, newest := versions(blog.Test, "wordpress")
 	blog.deploy("WORDPRESS_VERSION=" + oldest)
 
+	// WordPress keeps all scheduled events in one row, so a run of wp-cron.php can overwrite one that is being added.
+	blog.typed("timers", "suspend", "cron")
 	installWordPress(blog)
 
 	const title, later = "Möwen über dem Hafen", "Published by the timer"
 	post := writePost(blog, title, time.Now())
 	scheduled := writePost(blog, later, time.Now().Add(70*time.Second)) // within a minute, it would appear at once
+	blog.typed("timers", "resume", "cron")
 	reader := blog.another()
 	if p, err := reader.try(scheduled); err != nil || p.status != http.StatusNotFound {
 		t.Fatalf("a post of the future: %v, %s", err, p)
