@@ -115,6 +115,7 @@ func TestGiteaFromATemplate(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
 	forge := project{app: installed(t, "gitea", "postgres")}
+	forge.visitor = visit(forge.Test, "gitea--server") // the default address of a service that is not named web
 	pushGitea(forge.Test, "1", "1.25.4")
 	forge.installInBrowser("two", "${password:24}")
 	forge.awaitPage("/user/sign_up", "retype", time.Minute)
