@@ -61,7 +61,8 @@ func TestNodesThatDoNotReachEachOther(t *testing.T) {
 	l.must("apps")
 }
 
-// TestWarningsOfANewServer: its firewall lets the rack in, but not the DNS queries of processes, and its link has a low MTU.
+// TestWarningsOfANewServer: its firewall lets the rack in, but not the DNS queries of processes, and its link has a low
+// MTU. The machine is refused until the printed fix has run. After that, it joins with warnings.
 func TestWarningsOfANewServer(t *testing.T) {
 	need.Long(t)
 	l := newLab(t, 2)
@@ -70,8 +71,15 @@ func TestWarningsOfANewServer(t *testing.T) {
 	b.run(`ip link set eth0 mtu 1280; nft 'table ip t { chain in { type filter hook input priority 0;
 		iifname { "lo", "eth0" } accept; ct state established accept; reject; }; }'`)
 	l.must(install(deb, a.root())...)
-	out := l.must("nodes", "add", b.root(), "--server", "--package", deb)
-	l.says(out, `fix: nft 'insert rule ip t in iifname "slw*" accept'`, "1280 on eth0, the way there: processes get 1230")
+	add := []string{"nodes", "add", b.root(), "--server", "--package", deb}
+	out, code := l.slipway(add...)
+	fix := regexp.MustCompile(`a container cannot query the node's DNS server.*; fix: (.*)`).FindStringSubmatch(out)
+	if code == 0 || fix == nil {
+		t.Fatalf("exit code %d; want a failure with a fix for the firewall", code)
+	}
+	b.run(fix[1])
+	out = l.must(add...)
+	l.says(out, "1280 on eth0, the way there: processes get 1230")
 	if n := strings.Count(out, "firewall ip t in"); n != 1 {
 		t.Errorf("%d warnings about the firewall", n)
 	}
