@@ -200,7 +200,7 @@ func (p prepared) grow(t *testing.T, add []string) {
 		}
 		return out
 	}
-	out := refused("root@two is not ready", "its last rule refuses all")
+	out := refused("root@two is not ready", "this chain drops packets in its last rule")
 	for _, fix := range regexp.MustCompile(`firewall .*; fix: (.*)`).FindAllStringSubmatch(out, -1) {
 		p.two.run(t, fix[1])
 	}
