@@ -79,11 +79,15 @@ const primaryMark = "# primary"
 //
 // Standbys have no slots on the primary. The next one would lack them, and that of a dead standby would fill the disk.
 // Each copy keeps some WAL instead, and a standby that needs more is cloned anew.
+//
+// The WAL receiver ignores connect_timeout. Without tcp_user_timeout, one attempt to connect would last for two minutes
+// during a partition, with ever longer waits between its packets.
 func settings(o standbys.Order) string {
 	source := ""
 	if o.Primary != nil {
 		source = fmt.Sprintf(
-			"host=%s user=slipway_standby passfile=slipway-standby.pass application_name=%s%d connect_timeout=2 options=-cwal_sender_timeout=10s",
+			"host=%s user=slipway_standby passfile=slipway-standby.pass application_name=%s%d connect_timeout=2 "+
+				"tcp_user_timeout=6000 options=-cwal_sender_timeout=10s",
 			o.Primary.Observed.Addr, namePrefix, o.Standby)
 	}
 	text := fmt.Sprintf("slipway.revision = '%d'\nsynchronous_standby_names = '%s'\nprimary_conninfo = '%s'\n", o.Revision,
