@@ -25,6 +25,8 @@ type RackInfo struct {
 	Console string `json:"console,omitempty"`
 	// FormerDomains are those that the rack had before. Their names redirect to those below Domain.
 	FormerDomains Texts `json:"former_domains,omitzero"`
+	// Network is the address range of all processes, as a CIDR; "" if each node chooses its own.
+	Network string `json:"network,omitempty"`
 }
 
 // AppInfo describes an app.

@@ -61,23 +61,26 @@ func TestNodesThatDoNotReachEachOther(t *testing.T) {
 	l.must("apps")
 }
 
-// TestWarningsOfANewServer: its firewall lets the rack in, but not the DNS queries of processes, and its link has a low
-// MTU. The machine is refused until the printed fix has run. After that, it joins with warnings.
+// TestWarningsOfANewServer: its firewall lets the rack in, but not the traffic of processes, and its link has a low
+// MTU. The machine is refused until the printed fixes have run. After that, it joins with warnings.
 func TestWarningsOfANewServer(t *testing.T) {
 	need.Long(t)
 	l := newLab(t, 2)
 	deb, a, b := l.deb("../..", "v0.3.0", l.bin), l.boxes[0], l.boxes[1]
 	a.run("ip link set eth0 mtu 1280")
 	b.run(`ip link set eth0 mtu 1280; nft 'table ip t { chain in { type filter hook input priority 0;
-		iifname { "lo", "eth0" } accept; ct state established accept; reject; }; }'`)
+		iifname { "lo", "eth0" } accept; ct state established accept; reject; }
+		chain through { type filter hook forward priority 0; policy drop; }; }'`)
 	l.must(install(deb, a.root())...)
 	add := []string{"nodes", "add", b.root(), "--server", "--package", deb}
 	out, code := l.slipway(add...)
-	fix := regexp.MustCompile(`a container cannot query the node's DNS server.*; fix: (.*)`).FindStringSubmatch(out)
-	if code == 0 || fix == nil {
-		t.Fatalf("exit code %d; want a failure with a fix for the firewall", code)
+	if code == 0 {
+		t.Fatal("the machine has joined in spite of its firewall")
 	}
-	b.run(fix[1])
+	l.says(out, "a container cannot query the node's DNS server", "ip saddr 10.192.0.0/10 accept") // of all nodes
+	for _, fix := range regexp.MustCompile(`firewall .*; fix: (.*)`).FindAllStringSubmatch(out, -1) {
+		b.run(fix[1])
+	}
 	out = l.must(add...)
 	l.says(out, "1280 on eth0, the way there: processes get 1230")
 	if n := strings.Count(out, "firewall ip t in"); n != 1 {

@@ -16,7 +16,7 @@ func (s *Server) GetRack(ctx context.Context, _ *pb.GetRackRequest) (*api.RackIn
 	rack := v.Rack()
 	info := api.RackInfo{
 		Name: rack.Name, Domain: rack.Domain, FormerDomains: rack.Former, Status: "running", Version: s.cfg.Version,
-		Servers: s.cfg.Servers(), HTTPPort: rack.HTTPPort, HTTPSPort: rack.HTTPSPort,
+		Servers: s.cfg.Servers(), HTTPPort: rack.HTTPPort, HTTPSPort: rack.HTTPSPort, Network: rack.Network,
 	}
 	if host := rack.ConsoleHost(); host != "" {
 		info.Console = rack.URL(host)
