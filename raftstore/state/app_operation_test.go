@@ -46,3 +46,15 @@ func TestThePauseOfAMoveSurvivesTheUpgrade(t *testing.T) {
 		}
 	}
 }
+
+// A job that was requested just before a move took its app would run with the old release, and so the old database.
+func TestNoJobOpensWhileAMoveHasItsApp(t *testing.T) {
+	w := newWholeAppIn(t, FormatV05)
+	job := func(id api.JobID) CreateJob {
+		return CreateJob{Job: NewJob(id, "shop", api.JobSpec{Tasks: 1, Queue: api.DefaultQueue}, &api.ServiceSpec{Name: "web"})}
+	}
+	w.must(job("J8"), StopJob{Job: "J8", Result: api.JobCancelled})
+	w.must(BeginAWSMove{App: "shop", Operation: "OA", Resource: "db", To: "aws", ByClient: true})
+	w.refuses(job("J9"), "db is moving to AWS")
+	w.refuses(RetryJob{Job: "J8"}, "db is moving to AWS")
+}

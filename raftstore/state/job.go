@@ -132,6 +132,10 @@ func (c *change) openJob(j *Job) *api.Error {
 	if a.Deleting {
 		return api.Errorf(api.CodeConflict, "app %q is being deleted", a.Name)
 	}
+	// The caller may have checked this just before a move took the app. The job would then write to the old database.
+	if err := c.AppRefusal(api.OpJob, a.Name); err != nil {
+		return err
+	}
 	if p := a.Pipeline; j.Build != "" && p != nil && (p.From != "" || p.Approval || p.Freeze.Holds(c.at)) {
 		return api.Errorf(api.CodeConflict, "app %s has gates, which new code must pass; "+
 			"add the job to the manifest and deploy it, or run it in another app", a.Name)
