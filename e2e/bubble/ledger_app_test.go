@@ -63,10 +63,7 @@ func withLedger(t *testing.T, copies int, test func(s *ledgerApp)) {
 			m.startAgent()
 			defer m.shutDown()
 		}
-		r.await("three nodes", time.Minute, func() bool {
-			nodes, err := r.Nodes(r.ctx)
-			return err == nil && len(nodes) == 3
-		})
+		r.awaitNodes(3)
 		s := &ledgerApp{rack: r}
 		s.deployShop(copies)
 		test(s)

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -64,7 +65,18 @@ func inBubble(t *testing.T, nodes []string, test func(r *rack)) {
 			m.startAgent()
 			defer m.shutDown()
 		}
+		r.awaitNodes(len(nodes))
 		test(r)
+	})
+}
+
+// awaitNodes waits until some nodes have registered. Their agents do that in the background.
+func (r *rack) awaitNodes(count int) {
+	r.t.Helper()
+	synctest.Wait() // usually enough, and no time passes
+	r.await(fmt.Sprint(count, " nodes"), time.Minute, func() bool {
+		nodes, err := r.Nodes(r.ctx)
+		return err == nil && len(nodes) == count
 	})
 }
 
