@@ -150,7 +150,7 @@ func (c *change) checkDeployment(a *api.App, r *api.Release, cmd CreateDeploymen
 	if err := cmp.Or(c.checkCloning(a.Name), c.NoDeployment(r, cmd.ForMove), c.checkGates(a, r)); err != nil {
 		return err
 	}
-	if err := checkPlan(a, cmd.Deployment.Plan); err != nil {
+	if err := cmp.Or(c.stopRefusal(a, &cmd.Deployment), checkPlan(a, cmd.Deployment.Plan)); err != nil {
 		return err
 	}
 	if err := c.CheckHosts(a.Name, r.Services); err != nil {

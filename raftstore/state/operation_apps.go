@@ -18,6 +18,27 @@ func (v *View) AppRefusal(kind api.OperationKind, app api.AppName) *api.Error {
 	return v.busy(app, v.appHolders(app, v.rule(kind).refused))
 }
 
+// userRefusal returns why a new one-off or timer run is refused; nil if it is not. The caller may have checked this
+// just before a move took the app, and the process would then write to the old database. The client of a resource
+// passes, because a move copies the data with one.
+func (v *View) userRefusal(p *api.Process) *api.Error {
+	kind := operationOf(p)
+	isClient := p.Service == p.Service.Resource().Service()
+	if kind != api.OpRun && kind != api.OpTimer || isClient {
+		return nil
+	}
+	return v.AppRefusal(kind, p.App)
+}
+
+// stopRefusal returns why a deployment that stops its app is refused; nil if it is not. A restore or a job that began
+// after the caller's check would never end in the stopped app.
+func (v *View) stopRefusal(a *api.App, d *api.Deployment) *api.Error {
+	if !v.needsFinalBackup(a, d) {
+		return nil
+	}
+	return v.busy(a.Name, v.appHolders(a.Name, needsApp))
+}
+
 // AppBlocker returns what a kind of operation must wait for before it stops an app; nil for nothing. That includes
 // operations during which it is refused, because those can begin while it waits.
 func (v *View) AppBlocker(kind api.OperationKind, app api.AppName) *api.Blocker {

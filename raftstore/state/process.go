@@ -68,6 +68,9 @@ func (cmd CreateProcess) apply(c *change) *api.Error {
 	if a.Deleting && (p.Kind == api.KindRun || p.Kind == api.KindTimer) {
 		return api.Errorf(api.CodeConflict, "app %q is being deleted", a.Name)
 	}
+	if err := c.userRefusal(&p); err != nil {
+		return err
+	}
 	if b, ok := c.Build(p.Build); p.Kind == api.KindBuild && (!ok || b.Status != api.BuildCreated) {
 		return api.Errorf(api.CodeConflict, "build %q is not waiting for a process", p.Build)
 	}

@@ -240,6 +240,12 @@ func (cmd RunTimer) apply(c *change) *api.Error {
 	case !cmd.Due.IsZero() && !cmd.Due.After(t.Last):
 		return api.Errorf(api.CodeConflict, "timer %s has had its time of %s", t.Name, cmd.Due)
 	}
+	if b := c.appHolders(a.Name, c.rule(api.OpTimer).refused); b != nil && cmd.starts() {
+		if cmd.Asked {
+			return c.busy(a.Name, b)
+		}
+		cmd = cmd.skipped(b.Text)
+	}
 	if cmd.Replace {
 		for _, p := range slices.Collect(c.ProcessesOfApp(a.Name)) {
 			if p.Live() && p.RunOf(t.Name) {
@@ -279,8 +285,16 @@ func (cmd RunTimer) apply(c *change) *api.Error {
 	switch {
 	case cmd.Note != "":
 		c.event("timer.skipped", a.Name, string(t.Name), cmd.Note)
-	case len(cmd.Processes) > 0 || cmd.Job != "":
+	case cmd.starts():
 		c.event("timer.started", a.Name, string(t.Name), "")
 	}
 	return nil
+}
+
+// starts reports whether the decision is to run the timer.
+func (cmd RunTimer) starts() bool { return len(cmd.Processes) > 0 || cmd.Job != "" }
+
+// skipped returns the decision to let the due time pass without a run.
+func (cmd RunTimer) skipped(why string) RunTimer {
+	return RunTimer{App: cmd.App, Timer: cmd.Timer, Release: cmd.Release, Due: cmd.Due, Next: cmd.Next, Note: why}
 }

@@ -76,7 +76,7 @@ func (s *Server) stopApp(ctx context.Context, v *state.View, a *api.App, call st
 	}
 	stopped.Stopped = true
 	d, err := s.deployLike(ctx, req, active, stopped)
-	for p := range v.ProcessesOfApp(a.Name) {
+	for p := range s.cfg.Store.View().ProcessesOfApp(a.Name) { // one may have begun since v
 		if err == nil && p.Live() && (p.Kind == api.KindRun || p.Kind == api.KindTimer) {
 			_, err = s.propose(ctx, req, "stop/"+string(p.ID), state.StopProcess{Process: p.ID, Reason: "the app was stopped"})
 			err = term.Unrefused(err) // it may have ended

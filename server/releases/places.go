@@ -134,6 +134,9 @@ func CheckPlaces(v *state.View, r *api.Release, moves api.ResourceName) error {
 		}
 		inRack := v.VolumesOf(api.ServiceKey{App: a.Name, Service: lastService(v, a, name)})
 		if len(inRack) > 0 && PlaceOf(v, a, name) != api.PlaceAWS {
+			if err := v.NoDeployment(r, false); err != nil { // the newest release is that of a move in progress
+				return err
+			}
 			return api.Errorf(api.CodeConflict,
 				"resource %s has its data in the rack, and not at AWS; write the type that it had, or move it first: slipway resources move %s --to aws -a %s",
 				name, name, a.Name)

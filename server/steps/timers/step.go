@@ -87,7 +87,7 @@ func decide(v *state.View, t *state.Timer, in steps.Input) (state.RunTimer, bool
 	case late > lateMax:
 		cmd.Note = fmt.Sprintf("nobody led the rack at %s, and now it is too late", cmd.Due.Format(time.RFC3339))
 	case stopped(v, a, spec):
-		cmd.Note = "the app is stopped while its database moves"
+		cmd.Note = "the app is stopped"
 	case running && spec.Concurrency == "forbid":
 		cmd.Note = "the run before has not ended"
 	case spec.Concurrency != "replace" && waits(v, a, spec):
