@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"slipway/api"
 	"slipway/api/client"
@@ -123,5 +124,19 @@ func TestReplacingImportWaitsForAOneOff(t *testing.T) {
 		if len(before) == 0 || !imported["fresh"] {
 			t.Errorf("%d rows were replaced with %v", len(before), imported)
 		}
+	})
+}
+
+// An import or an upgrade would take the restore's place, which would count as done before its database had answered.
+func TestNothingBuildsOnRestoredDataBeforeTheyServe(t *testing.T) {
+	withLedger(t, 1, func(s *ledgerApp) {
+		s.open("restore", true, api.OpRestore)
+		restore, err := s.restore(true, false)
+		s.must(nil, err)
+		s.await("the switch", time.Minute, func() bool { return s.data("shop", true).Restore.Status == api.RestoreDone })
+		s.fails(api.CodeConflict, "slipway operations watch "+string(restore.ID))(nil, s.begin(api.OpImport, true))
+		s.fails(api.CodeConflict, "usual")(nil, s.begin(api.OpUpgrade, true))
+		s.awaitDone(restore, nil)
+		s.awaitDone(s.beginImport(false, s.importedRow(0)))
 	})
 }

@@ -56,18 +56,33 @@ func restoreWord(r *api.VolumeRecord) string { return string(r.Restore.Kind()) }
 // back, because the others stay.
 func (v *View) DataBefore(r *api.VolumeRecord) *api.Generation {
 	if id, _ := Unsettled(r); id == "" || r.Restore == nil || id != RestoreID(r) || !awaitsAnswer(r) ||
-		r.Restore.Set != "" || r.Current.Number != r.Restore.Into.Number {
+		r.Restore.Set != "" || r.Current.Number != r.Restore.Into.Number || v.reached(r) {
 		return nil
-	}
-	for p := range v.ProcessesOf(r.Key()) {
-		if p.Kind == api.KindService && p.Generation == r.Current.Number && (Endpoint(p) != "" || !p.ReadyAt.IsZero()) {
-			return nil
-		}
 	}
 	if g := r.Replaced(); g != nil && g.Missing.IsZero() && len(g.Used) > 0 && v.keeps(g.Node) {
 		return g
 	}
 	return nil
+}
+
+// reached reports whether clients may have reached a database on the generation in use.
+func (v *View) reached(r *api.VolumeRecord) bool {
+	for p := range v.ProcessesOf(r.Key()) {
+		if p.Kind == api.KindService && p.Generation == r.Current.Number && (Endpoint(p) != "" || !p.ReadyAt.IsZero()) {
+			return true
+		}
+	}
+	return false
+}
+
+// checkStarted refuses an operation that builds on the data of a database which has not started on them yet. It would
+// take the place of the one that brought them, which would then count as done and could no longer go back.
+func (v *View) checkStarted(r *api.VolumeRecord) *api.Error {
+	id, _ := Unsettled(r)
+	if v.format < FormatV05 || id == "" || r.Restore == nil || id != RestoreID(r) || v.reached(r) {
+		return nil
+	}
+	return v.busy(r.App, &api.Blocker{Kind: r.Restore.Kind(), ID: id, Text: r.Name() + " is starting on its new data"})
 }
 
 // goBack fails a restore or an upgrade whose data are in use. They are kept for a day.

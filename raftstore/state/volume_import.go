@@ -46,7 +46,10 @@ func (cmd BeginImport) apply(c *change) *api.Error {
 
 // NoImport returns why an import into a database cannot begin now; nil if it can.
 func (v *View) NoImport(r *api.VolumeRecord, replace bool) *api.Error {
-	if err := v.refusal(api.OpImport, r); err != nil || replace || v.willServe(r.Key()) {
+	if err := v.refusal(api.OpImport, r); err != nil || replace {
+		return err
+	}
+	if err := v.checkStarted(r); err != nil || v.willServe(r.Key()) {
 		return err
 	}
 	return api.Errorf(api.CodeConflict,

@@ -124,6 +124,9 @@ func (cmd BeginUpgrade) apply(c *change) *api.Error {
 	if id, _ := Unsettled(&r); id != "" && (cmd.Patch || RestartsForPatch(&r)) {
 		return c.busy(r.App, &api.Blocker{Kind: api.OpUpgrade, ID: id, Text: r.Name() + " is still restarting"})
 	}
+	if err := c.checkStarted(&r); err != nil {
+		return err
+	}
 	a, _ := c.App(r.App)
 	if len(cmd.Build.Services) != 1 || cmd.Build.App != r.App {
 		return api.Errorf(api.CodeInvalid, "the build of an upgrade has one service of its app")

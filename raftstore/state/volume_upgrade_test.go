@@ -177,6 +177,8 @@ func TestAnUndeletedDatabaseHasItsImages(t *testing.T) {
 		s.end(running)
 		node = "n2"
 		running = s.startDatabase(node)
+		s.refuses(BeginUpgrade{Key: database}, "is starting on its new data")
+		s.must(SetReady{Ready: []api.ProcessID{running}})
 	}
 	s.must(DeleteApp{App: "shop"})
 	s.end(running)
