@@ -195,7 +195,9 @@ func (s *ledgerApp) start(b *begun, v api.VolumeStatus, whole bool) (err error) 
 	switch b.Kind {
 	case api.OpDeployment:
 		release, err := s.SetEnv(s.ctx, "shop", client.EnvChange{Set: map[string]string{"VERSION": time.Now().String()}})
-		s.must(nil, err)
+		if err != nil {
+			return err
+		}
 		d, err := s.Promote(s.ctx, "shop", string(release.ID))
 		b.ID = api.OperationID(d.ID)
 		return err

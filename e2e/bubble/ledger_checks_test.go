@@ -110,7 +110,8 @@ func (s *ledgerApp) excuses(v *api.VolumeStatus, e *entry) bool {
 		}
 		earlier := s.begun[:slices.Index(s.begun, b)]
 		return e.at.Before(b.Ended) && slices.ContainsFunc(earlier, func(first *begun) bool {
-			return first.Kind == api.OpDeployment || state.IsUser(first.Kind)
+			deploys := first.Kind == api.OpBuild && b.at.After(first.at.Add(buildTime))
+			return deploys || first.Kind == api.OpDeployment || state.IsUser(first.Kind)
 		})
 	})
 }

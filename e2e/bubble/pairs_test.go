@@ -55,6 +55,7 @@ func TestPairsAtNarrowMoments(t *testing.T) {
 		"a restore as a task starts":        {api.OpJob, api.OpRestore, moment{0, false}},
 		"a backup as a one-off starts":      {api.OpRun, api.OpBackup, moment{0, false}},
 		"a restart while an upgrade copies": {api.OpUpgrade, api.OpSwitch, moment{3600 * time.Millisecond, true}},
+		"a revert after a build's hook":     {api.OpBuild, api.OpRevert, moment{2400 * time.Millisecond, true}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -149,7 +150,7 @@ func (s *ledgerApp) beginSecond(second api.OperationKind, at moment) {
 	if refused == nil {
 		return
 	}
-	if api.CodeOf(refused) != api.CodeConflict {
+	if api.CodeOf(refused) != api.CodeConflict && !s.movedToAWS() { // a move may end just before the request arrives
 		s.errorf("the second is refused with %s: %v", api.CodeOf(refused), refused)
 	}
 	s.finish()
