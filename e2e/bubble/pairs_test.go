@@ -150,11 +150,16 @@ func (s *ledgerApp) beginSecond(second api.OperationKind, at moment) {
 	if refused == nil {
 		return
 	}
-	if api.CodeOf(refused) != api.CodeConflict && !s.movedToAWS() { // a move may end just before the request arrives
+	s.finish()
+	moved := s.movedToAWS()
+	switch {
+	case api.CodeOf(refused) == api.CodeConflict:
+	case moved: // the database is already at AWS while the move's last deployment runs
+		s.refused(refused, "is at AWS")
+	default:
 		s.errorf("the second is refused with %s: %v", api.CodeOf(refused), refused)
 	}
-	s.finish()
-	if s.movedToAWS() { // the rack no longer has the database that the second was for
+	if moved { // the rack no longer has the database that the second was for
 		return
 	}
 	if err := s.begin(second, at.database); err != nil {
