@@ -41,6 +41,7 @@ type binlog struct {
 	questions io.WriteCloser
 	answers   *bufio.Reader
 	hangUp    context.CancelCauseFunc
+	hungUp    <-chan struct{}
 	file      fork    // the one that is being copied
 	forked    bool    // the vault has that fork
 	stored    horizon // the end of the archive
@@ -74,7 +75,7 @@ func openBinlog(ctx context.Context, a archive, db target, o origin) (_ *binlog,
 	}()
 	b := &binlog{
 		flow: flow{archive: a, done: make(chan struct{})}, db: db, tasks: make(chan binlogTask),
-		questions: questions, answers: bufio.NewReader(answers), hangUp: hangUp,
+		questions: questions, answers: bufio.NewReader(answers), hangUp: hangUp, hungUp: ctx.Done(),
 	}
 	greeting, err := b.ask("")
 	if err != nil {
@@ -164,6 +165,7 @@ func (b *binlog) run(ctx context.Context, report func(error)) error {
 			case <-ctx.Done():
 				return ctx.Err()
 			case <-tick:
+			case <-b.hungUp: // the next read returns the cause
 			case task := <-b.tasks:
 				err = task.do(ctx)
 				task.done <- err
