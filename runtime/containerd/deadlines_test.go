@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	grpcstatus "google.golang.org/grpc/status"
@@ -93,6 +94,8 @@ func TestAHungDaemon(t *testing.T) {
 	must(m.engine.Start(ctx, "phung"))
 	must(nil, m.daemon.Process.Signal(syscall.SIGSTOP))
 	defer m.daemon.Process.Signal(syscall.SIGCONT)
+	// On a busy machine, the daemon can still answer a ping before all its threads have stopped.
+	must(nil, unix.Waitid(unix.P_PID, m.daemon.Process.Pid, &unix.Siginfo{}, unix.WSTOPPED, nil))
 	pinged := make(chan error, 1)
 	go func() { pinged <- m.engine.Ping(ctx) }()
 	_, inProgress := m.engine.Exec(ctx, "phung", runtime.ExecSpec{Args: []string{"true"}})
