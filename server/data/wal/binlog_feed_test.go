@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"slipway/e2e/virtual"
 )
 
 // idleServer answers the questions of Tools.Tail for a server that nobody writes to, until it is killed.
@@ -45,7 +47,7 @@ func TestABinlogEndsWithItsConnection(t *testing.T) {
 	compressor().EncodeAll(nil, nil) // its first use makes a channel, which must not belong to a bubble
 	for _, cause := range []error{errKilled, context.Canceled} {
 		t.Run(cause.Error(), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			virtual.Test(t, func(t *testing.T) {
 				session, disconnect := context.WithCancel(t.Context())
 				defer disconnect()
 				server := idleServer{killed: make(chan struct{})}
