@@ -65,7 +65,7 @@ func (r *rack) excused(k api.ServiceKey, w api.Want, spec *api.ServiceSpec) bool
 			return true
 		}
 	}
-	if spec.Agent || keepsData(spec) {
+	if spec.Agent || keepsData(spec) || r.yields(k, w) {
 		return true
 	}
 	running := 0
@@ -78,6 +78,20 @@ func (r *rack) excused(k api.ServiceKey, w api.Want, spec *api.ServiceSpec) bool
 		}
 	}
 	return running >= w.Count
+}
+
+// yields reports whether a release is the newest and has a copy that is not ready, while an older one lacks copies.
+func (r *rack) yields(k api.ServiceKey, w api.Want) bool {
+	running, starting := map[api.ReleaseID]int{}, false
+	for _, p := range r.Processes {
+		if p.Key() == k && p.Live() && p.Desired == api.DesiredRun {
+			running[p.Release]++
+			starting = starting || p.Release == w.Release && !p.Ready
+		}
+	}
+	want := r.Services[k].Want
+	lacks := func(old api.Want) bool { return running[old.Release] < old.Count }
+	return starting && w.Release == want[0].Release && slices.ContainsFunc(want[1:], lacks)
 }
 
 func (r *rack) clone() *rack {
