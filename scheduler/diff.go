@@ -80,6 +80,13 @@ func compare(s State, svc *api.Service, victims map[api.ProcessID]bool) *diff {
 	return d
 }
 
+// occupy notes that this plan uses a node for a copy, so that the next release in the plan avoids the node.
+func (d *diff) occupy(release api.ReleaseID, slot int, node api.NodeID) {
+	if len(d.svc.Want) > 1 {
+		d.live = append(d.live, &api.Process{Release: release, Slot: slot, Node: node})
+	}
+}
+
 // fewSlots is the number of slots that are looked up one by one, before the history of all slots is computed.
 const fewSlots = 4
 

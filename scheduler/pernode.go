@@ -17,6 +17,8 @@ func (r *run) perNode(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reaso
 	if missing <= 0 {
 		return
 	}
+	held := r.holdBackOnNodes(d, spec, w.Release, kept, missing, waiting)
+	missing -= len(held)
 	q := d.request(r.state, spec, w.Release)
 	q.volumeNode = "" // each node has its own volumes
 	sh := c.shapeOf(r.state, spec, q.ask)
@@ -35,7 +37,7 @@ func (r *run) perNode(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reaso
 		if missing <= 0 {
 			return
 		}
-		if has[n.ID] {
+		if has[n.ID] || held[n.ID] {
 			continue
 		}
 		if sh.isShort(i) && !nodes.fitsByUse(i) && !r.succeedsOn(d, nodes, i) {
@@ -49,20 +51,47 @@ func (r *run) perNode(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reaso
 		slot := d.slotOn(n.ID, w.Release, kept)
 		h := d.historyOf(w.Release, slot)
 		missing--
-		if at := retryAt(h, r.in.Now); r.in.Now.Before(at) {
-			r.holdBack(slot, at, h, waiting)
-			continue
-		}
 		c.ledger.overcommits = c.ledger.overcommits || sh.isShort(i)
 		nodes.mark(i)
 		cp := r.copy(slot, n.ID, h, nodes.place(i, slot))
 		kept = append(kept, &api.Process{ID: cp.ID, Slot: slot, Node: n.ID})
 		r.place(d.svc.Key, w.Release, q.ask, cp, 0)
+		d.occupy(w.Release, slot, n.ID)
 	}
 	if missing > 0 {
 		why.advice = nodes.advice(why)
 		waiting.merge(why, missing)
 	}
+}
+
+// holdBackOnNodes keeps up to limit copies that are in back-off waiting on their nodes, and returns those nodes. It
+// ignores how full a node is, because the same plan may still put another release there.
+func (r *run) holdBackOnNodes(
+	d *diff, spec *api.ServiceSpec, release api.ReleaseID, kept []*api.Process, limit int, waiting *reasons,
+) map[api.NodeID]bool {
+	d.readAllHistory()
+	var slots []int
+	for k, h := range d.history {
+		if k.release == release && r.in.Now.Before(retryAt(h, r.in.Now)) {
+			slots = append(slots, k.slot)
+		}
+	}
+	slices.Sort(slots)
+	has, held := map[api.NodeID]bool{}, map[api.NodeID]bool{}
+	for _, p := range kept {
+		has[p.Node] = true
+	}
+	for _, slot := range slots {
+		h := d.historyOf(release, slot)
+		n, ok := r.state.Node(h.last.Node)
+		if len(held) == limit || !ok || has[n.ID] || held[n.ID] || !n.Eligible() || !spec.Suits(n) {
+			continue
+		}
+		held[n.ID] = true
+		r.holdBack(slot, retryAt(h, r.in.Now), h, waiting)
+		d.occupy(release, slot, n.ID)
+	}
+	return held
 }
 
 // stopExtra stops copies on nodes that no longer match, second copies on a node, and surplus copies. It returns the

@@ -264,9 +264,7 @@ func (r *run) fillSlots(
 			nodes.q.volumeNode, nodes.q.barred = r.cluster.ids[i], nil
 			r.settle(d.svc.Key.App, spec, r.cluster.ids[i])
 		}
-		if len(d.svc.Want) > 1 { // so that the next release avoids these nodes too
-			d.live = append(d.live, &api.Process{Release: w.Release, Slot: slot, Node: r.cluster.ids[i]})
-		}
+		d.occupy(w.Release, slot, r.cluster.ids[i])
 	}
 	if nodes != nil {
 		nodes.done()
