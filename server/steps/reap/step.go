@@ -16,6 +16,7 @@ const (
 	RecentPerService  = 200
 	RecentAge         = time.Hour // of the processes of the newest deployment
 	EndedPerSlot      = 3         // of releases that are wanted: the scheduler's back-off reads them
+	justEnded         = time.Minute
 	DeploymentsPerApp = 20
 	ReleasesPerApp    = 100
 	ReleasesMin       = api.ReleasesMin // stay at any age
@@ -183,10 +184,12 @@ func (k *retention) keeps(i int, p *api.Process) bool {
 	k.slots[s]++
 	lastRun := k.lastRun(p)
 	recent := !p.Created.Before(k.deployed) && k.now.Sub(p.Observed.Finished) < RecentAge
+	// An old copy that served until just now may still be in a route table, and users will ask what happened to it.
+	served := !p.Observed.Healthy.IsZero() && k.now.Sub(p.Observed.Finished).Abs() < justEnded
 	switch {
 	case i < EndedPerService, lastRun:
 		return true
-	case i < RecentPerService && recent:
+	case i < RecentPerService && (recent || served):
 		return true
 	}
 	return p.Kind == api.KindService && k.wanted[p.Release] && k.slots[s] <= EndedPerSlot

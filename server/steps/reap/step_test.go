@@ -107,6 +107,32 @@ func TestOldProcessesGo(t *testing.T) {
 	}
 }
 
+// TestACopyThatHasJustEndedIsKept: this holds for a copy that has served, even if many newer ones have ended before it.
+func TestACopyThatHasJustEndedIsKept(t *testing.T) {
+	w := newRack(t)
+	w.apply(state.CreateProcess{Process: api.Process{ID: "old", App: "shop", Service: "web", Kind: api.KindService,
+		Release: "R1", Slot: 1}})
+	w.apply(state.ApplyPlan{Assign: []api.Assign{{Process: "old", Node: "n1"}}})
+	status := api.ProcessStatus{State: api.StateRunning, Health: api.HealthHealthy, Started: w.now, Healthy: w.now}
+	w.apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"old": status}))
+	w.now = w.now.Add(24 * time.Hour)
+	w.deploy("R2")
+	for i := range EndedPerService {
+		w.ended(fmt.Sprintf("p%02d", i), 2, true)
+	}
+	status.State, status.Finished = api.StateFailed, w.now
+	w.apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"old": status}))
+	w.step()
+	if _, ok := w.state.View().Process("old"); !ok {
+		t.Error("the copy is gone as soon as it has ended")
+	}
+	w.now = w.now.Add(justEnded)
+	w.step()
+	if _, ok := w.state.View().Process("old"); ok {
+		t.Error("the copy is still kept a minute after its end")
+	}
+}
+
 // TestSlotsThatAreWantedKeepTheirHistory: the last processes of each wanted slot are kept, however many other slots
 // fail, because the back-off of the slot is computed from them.
 func TestSlotsThatAreWantedKeepTheirHistory(t *testing.T) {
