@@ -33,9 +33,10 @@ func (p BrokenPath) Describe(from, to *Node) string {
 func (p BrokenPath) Advice() string {
 	switch {
 	case p.Size > 0:
-		return "lower the MTU of the link between the nodes, on each of them, to what the network carries"
+		return "on each node, lower the MTU of the link between the nodes to what the network supports"
 	case p.Port > 0:
-		return fmt.Sprintf("open UDP port %d between the nodes, in both directions, also at your provider", p.Port)
+		return fmt.Sprintf("open UDP port %d between the nodes, in both directions, including in your provider's firewall",
+			p.Port)
 	}
-	return "let the addresses of processes through the link, or start the agents with --direct-routes never"
+	return "allow the IP addresses of processes on the link between the nodes, or start the agents with --direct-routes never"
 }

@@ -82,7 +82,7 @@ func TestWarningsOfANewServer(t *testing.T) {
 		b.run(fix[1])
 	}
 	out = l.must(add...)
-	l.says(out, "1280 on eth0, the way there: processes get 1230")
+	l.says(out, "1280 on eth0, which leads to this peer: processes get an MTU of 1230")
 	if n := strings.Count(out, "firewall ip t in"); n != 1 {
 		t.Errorf("%d warnings about the firewall", n)
 	}

@@ -79,7 +79,7 @@ func planUpgrade(format uint32, servers []api.Server, nodes []api.Node) api.Upgr
 	case len(versions) > 1:
 		var each []string
 		for _, version := range slices.Sorted(maps.Keys(versions)) {
-			each = append(each, fmt.Sprintf("%s runs %s", strings.Join(versions[version], ", "), version))
+			each = append(each, fmt.Sprintf("%s is on %s", version, strings.Join(versions[version], ", ")))
 		}
 		u.Next = "install the same version on all servers: " + strings.Join(each, "; ")
 	case len(old) > 0:

@@ -34,7 +34,7 @@ func TestPlanOfAnUpgrade(t *testing.T) {
 		{"a node is gone", all, []api.Node{node("n1", "v2"), {Name: "n2", Version: "v1", Status: api.NodeDown}}, 2, "n2 (v1)", "", ""},
 		{"everything is new", all, []api.Node{node("n1", "v2")}, 2, "slipway rack upgrade --finish", "", ""},
 		{"finished", all, []api.Node{node("n1", "v2")}, 3, "", "", "no upgrade to finish"},
-		{"a patch release", []api.Server{at("s1", "v1.1", 2), at("s2", "v1", 2)}, nil, 2, "same version on all servers: s2 runs v1; s1 runs v1.1", "", "install the same version on all servers"},
+		{"a patch release", []api.Server{at("s1", "v1.1", 2), at("s2", "v1", 2)}, nil, 2, "same version on all servers: v1 is on s2; v1.1 is on s1", "", "install the same version on all servers"},
 		{"a silent server", []api.Server{at("s1", "v1", 2), at("s2", "v1", 2), silent}, nil, 2, "", "server s3 does not answer", "server s3 does not answer"},
 		{"a server that joins", []api.Server{at("s1", "v1", 2), joining}, nil, 2, "", "s3 is not a voter yet", "s3 is not a voter yet"},
 		{"a server that does not say", []api.Server{at("s1", "v2", 3), {Name: "s2", Status: "alive", Voter: true}}, nil, 2, "s2 ()", "", "cannot be finished yet"},

@@ -90,10 +90,10 @@ func (s CLI) installAWS(ctx context.Context, at stack.Place, set *stack.Settings
 		s.Say("NOTE: the API can be reached from everywhere, with a token; --admins limits that for a new rack")
 	}
 	return s.Print(done, func() error {
-		return s.Println(fmt.Sprintf("\nRack %s is ready, and is the current one. %s\n"+
-			"To keep the rack and its data in a bucket, which prints a recovery key:\n"+
+		return s.Println(fmt.Sprintf("\nRack %s is ready, and is now your current rack. %s\n"+
+			"To back up the rack and its data to a bucket, run this and save the recovery key that it prints:\n"+
 			"  slipway rack bucket set %s --endpoint %s --region %s --access-key role\n"+
-			"Then type this in the directory of an app: slipway deploy",
+			"To deploy an app, run this in its directory: slipway deploy",
 			done.Rack, done.DNS(), done.Backups, done.Endpoint, done.Region))
 	})
 }

@@ -73,17 +73,17 @@ func (s CLI) rackInstallCommand() *cobra.Command {
 func whatIsLeft(done machines.Installed) string {
 	left := []string{
 		"Create these DNS records:\n" + dnsRecords(done),
-		"If you have a firewall, open ports 80 and 443 to your visitors, and 7420 and 7421 to those who deploy.\n" +
-			"   7422, 7424, 4789 and 7425 are only for the machines of the rack.",
+		"If you have a firewall, open ports 80 and 443 to your visitors, and 7420 and 7421 to your developers.\n" +
+			"   Only the rack's own machines need ports 7422, 7424, 4789 and 7425.",
 	}
 	if done.Certifier == "" {
 		left = append(left, "Get certificates that browsers trust: slipway certs authority set --email ADDRESS")
 	}
-	text := fmt.Sprintf("\nRack %s is ready, and is the current one. This is left to do:\n\n", done.Rack)
-	for i, step := range append(left, "Keep backups outside of these machines: slipway rack bucket set --help") {
+	text := fmt.Sprintf("\nRack %s is ready, and is now your current rack. Next steps:\n\n", done.Rack)
+	for i, step := range append(left, "Keep backups somewhere other than these machines: slipway rack bucket set --help") {
 		text += fmt.Sprintf("%d. %s\n", i+1, step)
 	}
-	return text + "\nThen type this in the directory of an app: slipway deploy"
+	return text + "\nTo deploy an app, run this in its directory: slipway deploy"
 }
 
 // planFlags say what follows the plan of an installation.

@@ -56,7 +56,7 @@ func (s CLI) uninstallCommand() *cobra.Command {
 
 func (s CLI) uninstallHosts(ctx context.Context, hosts []string, options machines.Options, deleteData, yes bool) error {
 	will := "Their data stays in /var/lib/slipway."
-	after := will + " To bring the rack back, type its slipway rack install again."
+	after := will + " To bring the rack back, run the same slipway rack install command again."
 	if deleteData {
 		will = "ALL THEIR DATA WILL BE DELETED: databases, volumes, and the backups on them."
 		after = "To forget the login of the rack: slipway logout"

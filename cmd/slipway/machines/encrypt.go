@@ -33,5 +33,5 @@ func (o *Operator) awaitEncryption(ctx context.Context) error {
 		}
 		return strings.Join(e.Wait, "; "), err
 	})
-	return late(err, "the encrypted network is not whole", "fix that, and type the command again")
+	return late(err, "the encrypted network is not whole", "fix that, and run the command again")
 }

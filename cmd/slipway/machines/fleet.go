@@ -36,7 +36,7 @@ func (o *Operator) current(ctx context.Context) (all fleet, err error) {
 		all, err = o.members(ctx)
 		return err
 	})
-	return all, late(err, "the rack does not answer", "see docs/rack/troubleshoot.md, then type the command again")
+	return all, late(err, "the rack does not answer", "see docs/rack/troubleshoot.md, then run the command again")
 }
 
 // awaitBack waits until a machine does its part again, by its own word and by that of the rack. For some seconds after

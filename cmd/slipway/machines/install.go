@@ -200,7 +200,7 @@ func (o *Operator) login(ctx context.Context, all []newcomer, named string) (nam
 				first.host, failures)
 		}
 		return "", api.Errorf(api.CodeUnavailable, "the rack runs on %s, but this computer does not reach it:\n%w\nOpen port %s "+
-			"to this computer, or name a tunnel with --api HOST:PORT; then type the command again", first.host, failures, apiPort)
+			"to this computer, or name a tunnel with --api HOST:PORT; then run the command again", first.host, failures, apiPort)
 	})
 	return name, err
 }

@@ -286,8 +286,8 @@ func judgeReport(of *facts, text string, accepted []string) (warnings []string, 
 		}
 	}
 	if len(failed) > 0 {
-		return warnings, api.Errorf(api.CodeConflict, "%s is not ready; fix this there, and type the command again:\n%w\n"+
-			"If you know that the machine works all the same, add: --accept %s",
+		return warnings, api.Errorf(api.CodeConflict, "%s is not ready. Fix the following on that machine, and run the command again:\n%w\n"+
+			"If you are sure that the machine works anyway, add: --accept %s",
 			of.host, errors.Join(failed...), strings.Join(slices.Compact(names), ","))
 	}
 	return warnings, nil

@@ -123,7 +123,7 @@ func (o *Operator) keep(ctx context.Context, used []parcel) {
 	}
 	leader, lacking := leaderOf(group(u.Servers, u.Nodes))
 	if err = errors.Join(err, lacking); err == nil {
-		err = o.Step("Keeping the release in the rack", func() (string, error) {
+		err = o.Step("Storing the package in the rack", func() (string, error) {
 			return shell.Count(len(files), "file"), o.store(ctx, leader.Version, files)
 		})
 	}

@@ -183,7 +183,7 @@ func (o *Operator) parcels(machines []*facts) (all []parcel, err error) {
 				return nil, err
 			}
 			if !read[path].listed {
-				o.Say("NOTE: there is no %s beside %s, so nothing confirms that it is whole", sumsFile, shell.OneLine(path))
+				o.Say("NOTE: there is no %s next to %s, so its checksum was not verified", sumsFile, shell.OneLine(path))
 			}
 		}
 		all = append(all, parcel{read[path], f})

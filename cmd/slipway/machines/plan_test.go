@@ -235,7 +235,7 @@ func TestALoginKeepsThoseOfOtherRacks(t *testing.T) {
 func TestReports(t *testing.T) {
 	warnings, err := judgeReport(&facts{host: "a"}, `{"ready": false, "findings": [{"check": "clock", "status": "warning", "message": "off"},
 		{"check": "port", "object": "tcp/80", "status": "failed", "message": "in use by nginx", "fix": "stop it"}]}`, []string{"sync"})
-	says(t, "a failed check", err, "a is not ready; fix this there, and type the command again:\n  port tcp/80: in use by nginx; fix: stop it")
+	says(t, "a failed check", err, "a is not ready. Fix the following on that machine, and run the command again:\n  port tcp/80: in use by nginx; fix: stop it")
 	all := []newcomer{{facts: &facts{host: "a"}}, {facts: &facts{host: "b"}}}
 	said := map[string]bool{}
 	if got := mergeWarnings(all, [][]string{warnings, {"clock: far off"}}, said); !slices.Equal(got, []string{"a and 1 more: clock: off"}) {
@@ -350,7 +350,7 @@ func TestFailuresOfSSH(t *testing.T) {
 		{77, "sudo: a password is required\n", api.CodeDenied, "NOPASSWD"},
 		{77, "sudo-rs: interactive authentication is required\n", api.CodeDenied, "NOPASSWD"},
 		{77, "sh: 1: sudo: not found\n", api.CodeDenied, "(sh: 1: sudo: not found); connect as root"},
-		{1, "cat: Permission denied\n", api.CodeInternal, "step \"send\" failed; fix the cause, and type the command again:\ncat: Permission denied"},
+		{1, "cat: Permission denied\n", api.CodeInternal, "step \"send\" failed; fix the cause, and run the command again:\ncat: Permission denied"},
 	} {
 		err := explain("me@a", "a", "send", c.exit, c.stderr)
 		if says(t, c.stderr, err, c.want); api.CodeOf(err) != c.code || !strings.HasPrefix(err.Error(), "me@a") {

@@ -184,7 +184,7 @@ func (r *round) reboot(ctx context.Context, all fleet, m member, follows bool) e
 func (r *round) takeBack(ctx context.Context, all fleet, m member, k mark, whole func() error) (err error) {
 	if m.node != nil && !k.drained {
 		if err := r.change(ctx, m.node.ID, client.NodeChange{Draining: new(false)}); err != nil {
-			return late(err, m.name()+" is back, but still drained", "type the command again")
+			return late(err, m.name()+" is back, but still drained", "run the command again")
 		}
 		err = whole()
 		if _, inVain := errors.AsType[*lateError](err); err != nil && !inVain {
@@ -193,7 +193,7 @@ func (r *round) takeBack(ctx context.Context, all fleet, m member, k mark, whole
 	}
 	return cmp.Or(r.note(ctx, all, m, mark{task: k.task, at: r.Now()}),
 		late(err, m.name()+" is back, but not all that ran there",
-			"see: slipway status; to go on with the next machine, type the command again"))
+			"see: slipway status; to go on with the next machine, run the command again"))
 }
 
 // look returns the facts of a machine, and waits for it if it does not answer.
@@ -210,7 +210,7 @@ func (r *round) look(ctx context.Context, m member) (f facts, err error) {
 
 func (r *round) gone(m member, err error) error {
 	return late(err, fmt.Sprintf("%s (%s) is not back from its reboot", m.name(), r.hosts[m.id()]), "no other machine is "+
-		"rebooted, and it stays drained; look at its console, then type the command again, or add --skip "+m.id())
+		"rebooted, and it stays drained; look at its console, then run the command again, or add --skip "+m.id())
 }
 
 // begin runs the user's command while the machine still serves, and notes that.
@@ -281,7 +281,7 @@ func (r *round) drain(ctx context.Context, m member) error {
 			return r.traffic(ctx, m)
 		})
 		if err != nil {
-			return late(err, m.name()+" is not drained", fmt.Sprintf("the drain goes on: type the command again to wait longer, "+
+			return late(err, m.name()+" is not drained", fmt.Sprintf("the drain goes on: run the command again to wait longer, "+
 				"or cancel it: slipway nodes uncordon %s", m.id()))
 		}
 		return sleep(ctx, time.Until(end))

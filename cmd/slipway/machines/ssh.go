@@ -172,7 +172,7 @@ func explain(host Host, hostname, step string, code int, stderr string) error {
 		return api.Errorf(api.CodeDenied, "%s: the user is not root, and cannot use sudo without a password (%s); connect "+
 			"as root, or add this line with visudo: USER ALL=(ALL) NOPASSWD: ALL", host, said)
 	case code != exitSSH && code >= 0:
-		return fmt.Errorf("%s: step %q failed; fix the cause, and type the command again:\n%s", host, step,
+		return fmt.Errorf("%s: step %q failed; fix the cause, and run the command again:\n%s", host, step,
 			strings.TrimRight(stderr, "\n"))
 	case fromAWS.MatchString(stderr):
 		return api.Errorf(api.CodeUnavailable, "%s: AWS opens no session (%s); check your rights, see docs/rack/install-aws.md", host,
@@ -192,7 +192,7 @@ func explain(host Host, hostname, step string, code int, stderr string) error {
 		return api.Errorf(api.CodeUnavailable, "%s does not answer (%s); check that it is on, and that this works: ssh %s",
 			host, silence.FindString(stderr), host)
 	}
-	return api.Errorf(api.CodeUnavailable, "%s: the connection broke in step %q (%s); type the command again to continue",
+	return api.Errorf(api.CodeUnavailable, "%s: the connection broke in step %q (%s); run the command again to continue",
 		host, step, said)
 }
 

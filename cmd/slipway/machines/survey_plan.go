@@ -41,27 +41,27 @@ func (p Plan) String() string {
 	for _, m := range p.Machines {
 		lines = append(lines, m.lines()...)
 	}
-	lines = append(lines, "These ports will be open. No firewall is changed:", "  80, 443/tcp     apps, to everybody")
+	lines = append(lines, "Slipway will listen on these ports. It does not change your firewall:", "  80, 443/tcp     apps, open to everybody")
 	if slices.ContainsFunc(p.Machines, func(m Planned) bool { return m.Server }) {
 		exposed := slices.ContainsFunc(p.Machines, func(m Planned) bool {
 			return m.Server &&
 				(m.Public || m.ClientAddr != "")
 		})
-		lines = append(lines, "  7420, 7421/tcp  the API and the console, to "+audience(exposed)+"; they need a token",
-			"  7422, 7424      Raft and gossip; they answer only the servers of the rack")
+		lines = append(lines, "  7420, 7421/tcp  the API and the console, open to "+audience(exposed)+"; they need a token",
+			"  7422, 7424      Raft and gossip; they answer only the rack's servers")
 	}
 	if p.Encrypted {
-		return strings.Join(append(lines, "  7425/udp        WireGuard; it answers only the nodes of the rack"), "\n")
+		return strings.Join(append(lines, "  7425/udp        WireGuard; it answers only the rack's nodes"), "\n")
 	}
 	exposed := slices.ContainsFunc(p.Machines, func(m Planned) bool { return m.Public })
-	return strings.Join(append(lines, "  4789/udp        packets of processes, not encrypted, to "+audience(exposed)), "\n")
+	return strings.Join(append(lines, "  4789/udp        unencrypted traffic between processes, open to "+audience(exposed)), "\n")
 }
 
 func audience(exposed bool) string {
 	if exposed {
 		return "everybody"
 	}
-	return "the network of the machines"
+	return "the machines' private network"
 }
 
 func (m Planned) lines() []string {
@@ -93,7 +93,7 @@ func (p Plan) check(first bool, accepted []string) (err error) {
 	for _, m := range p.Machines {
 		if len(m.Removes) > 0 {
 			err = errors.Join(err, api.Errorf(api.CodeConflict, "%s: apt would remove %s; nothing was changed: upgrade or "+
-				"remove that yourself, and type the command again", m.Host, strings.Join(m.Removes, " ")))
+				"remove that yourself, and run the command again", m.Host, strings.Join(m.Removes, " ")))
 		}
 	}
 	if m := p.Machines[0]; first && m.API == "" && !slices.Contains(accepted, checkAPI) {

@@ -70,7 +70,7 @@ func (o *Operator) uninstall(ctx context.Context, hosts []Host, keep keeping) er
 			return err
 		})
 	}
-	return o.step("Taking Slipway off "+shell.Count(len(hosts), "machine"), func() error {
+	return o.step("Uninstalling Slipway from "+shell.Count(len(hosts), "machine"), func() error {
 		if err := everywhere(stopServerScript); err != nil {
 			return err
 		}

@@ -120,7 +120,7 @@ func (o *Operator) upgradeOne(ctx context.Context, m member, p parcel, version s
 		})
 		return shell.Elapsed(began, o.Now()), o.journal(ctx, p.to.host, late(err,
 			fmt.Sprintf("%s (%s) does not work with version %s", m.name(), p.to.host, version),
-			"the upgrade stops here; repair the machine and type the command again, or go back, see docs/rack/upgrade.md"))
+			"the upgrade stops here; repair the machine and run the command again, or go back, see docs/rack/upgrade.md"))
 	})
 }
 

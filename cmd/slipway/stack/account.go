@@ -108,7 +108,7 @@ func (s *Stack) explain(action string, err error) error {
 	case err == nil || errors.Is(err, context.Canceled):
 		return err
 	case !answered:
-		return api.Errorf(api.CodeUnavailable, "AWS cannot be asked for %s in %s: %v; type the command again, it continues",
+		return api.Errorf(api.CodeUnavailable, "AWS cannot be asked for %s in %s: %v; run the command again to continue",
 			action, s.Region, err)
 	}
 	text := shell.OneLine(no.Code + ": " + strings.TrimRight(no.Message, ". "))
@@ -134,10 +134,10 @@ func advise(cause string) string {
 	for _, a := range advice {
 		has := func(word string) bool { return strings.Contains(strings.ToLower(cause), word) }
 		if slices.ContainsFunc(strings.Split(a.words, ","), has) {
-			return a.text + ", then type the command again"
+			return a.text + ", then run the command again"
 		}
 	}
-	return "correct that, then type the command again"
+	return "correct that, then run the command again"
 }
 
 // await looks again and again, until nothing is missing. What is missing is a noun, such as "2 nodes".
@@ -149,7 +149,7 @@ func (s *Stack) await(ctx context.Context, look func() (missing string, err erro
 			return err
 		}
 		if time.Now().After(end) {
-			return api.Errorf(api.CodeUnavailable, "after %s, this still waits for %s; type the command again to go on waiting",
+			return api.Errorf(api.CodeUnavailable, "after %s, this still waits for %s; run the command again to go on waiting",
 				s.Timeout, missing)
 		}
 		select {

@@ -190,7 +190,7 @@ func (s *Stack) delete(ctx context.Context) error {
 	}
 	st, err := s.finish(ctx)
 	if err == nil && st.exists() {
-		err = api.Errorf(api.CodeConflict, "AWS still has the stack %s; type the command again", s.id())
+		err = api.Errorf(api.CodeConflict, "AWS still has the stack %s; run the command again", s.id())
 	}
 	return err
 }

@@ -69,7 +69,7 @@ func TestEveryCommandCanBeTypedAgain(t *testing.T) {
 			err := do()
 			if err != nil {
 				broken = true
-				says(t, err, "type the command again")
+				says(t, err, "run the command again")
 				err = do()
 			}
 			f.with(func() {

@@ -230,7 +230,7 @@ func (s *Stack) snapshotDisks(ctx context.Context) (made []string, err error) {
 	for _, m := range all {
 		if len(m.Disks) == 0 {
 			return made, api.Errorf(api.CodeConflict, "AWS names no disk of machine %s, so nothing was deleted, and the "+
-				"machines are stopped; save its data and end it in the console of EC2, then type the command again", m.ID)
+				"machines are stopped; save its data and end it in the console of EC2, then run the command again", m.ID)
 		}
 		for _, disk := range m.Disks {
 			var one snapshot
@@ -249,7 +249,7 @@ func (s *Stack) snapshotDisks(ctx context.Context) (made []string, err error) {
 		for _, id := range made {
 			if slices.Contains(all, snapshot{id, "error"}) {
 				return "", api.Errorf(api.CodeConflict, "the snapshot %s has failed, so nothing was deleted, and the machines "+
-					"are stopped; type the command again", id)
+					"are stopped; run the command again", id)
 			}
 			if !slices.Contains(all, snapshot{id, "completed"}) {
 				return "the snapshot " + id, err

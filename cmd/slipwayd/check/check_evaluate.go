@@ -137,7 +137,7 @@ func (out *findings) kernel(o *checkOptions, f *facts) {
 	switch {
 	case older(f.kernel, kernelMin):
 		out.fail("kernel", "", "install a newer kernel, for example: "+f.install(f.kernelPackage()),
-			"%s is older than %s: Slipway could confuse processes", f.kernel, kernelMin)
+			"%s is older than %s: Slipway could send a signal to the wrong process", f.kernel, kernelMin)
 	case older(f.kernel, kernelAdvised):
 		out.warn("kernel", "", "", "%s is older than %s, which Slipway has not been tested with", f.kernel, kernelAdvised)
 	default:
@@ -148,7 +148,7 @@ func (out *findings) kernel(o *checkOptions, f *facts) {
 	}
 	if !f.root {
 		out.fail("root", "", "sudo slipwayd check --role "+string(o.role),
-			"the agent needs root, and so do the checks of the kernel")
+			"the agent needs root, and so do the kernel checks")
 		return
 	}
 	modules := map[string]string{"overlay": "overlay", "bridge": "bridge", "veth": "veth",
@@ -159,7 +159,7 @@ func (out *findings) kernel(o *checkOptions, f *facts) {
 			out.ok("kernel", p.name, "works")
 		case p.name == "overlay" && noOverlay[f.dir.filesystem]:
 			out.fail("kernel", p.name, "slipwayd check --role "+string(o.role)+" --dir DIRECTORY (on ext4 or xfs)",
-				"%s, a %s, cannot hold layers of images: %s", f.dir.existing, f.dir.filesystem, p.err)
+				"%s, a %s, cannot hold image layers: %s", f.dir.existing, f.dir.filesystem, p.err)
 		case p.name == "nftables" && strings.Contains(p.err, "executable file not found"):
 			// There is a separate finding for the missing program; without it the kernel was not tested.
 		default:
@@ -191,7 +191,7 @@ func (out *findings) cgroups(f *facts) {
 	}
 	switch {
 	case slices.Contains(missing, "memory"):
-		out.fail("cgroups", "memory", f.boot.withParameter(enableMemory), "the kernel has no control of memory")
+		out.fail("cgroups", "memory", f.boot.withParameter(enableMemory), "the kernel's memory controller is not enabled")
 	case len(missing) > 0 && c.version == 2:
 		out.fail("cgroups", strings.Join(missing, ", "),
 			f.boot.always("echo +"+strings.Join(missing, " +")+" >/sys/fs/cgroup/cgroup.subtree_control"),
@@ -202,7 +202,7 @@ func (out *findings) cgroups(f *facts) {
 			"not mounted (version 1)")
 	case c.writable != "":
 		out.fail("cgroups", "", f.boot.always("mount -o remount,rw /sys/fs/cgroup"),
-			"no group can be made: %s", c.writable)
+			"cannot create a control group: %s", c.writable)
 	default:
 		out.ok("cgroups", "", "version %d: %s", c.version, strings.Join(c.controllers, " "))
 	}
@@ -231,15 +231,16 @@ func (out *findings) programs(o *checkOptions, f *facts) {
 		case p.offPath != "":
 			out.fail("program", p.name,
 				"echo 'export PATH=$PATH:"+filepath.Dir(p.offPath)+"' >>/etc/profile.d/slipway.sh && . /etc/profile.d/slipway.sh",
-				"it is %s, which is not on the path", p.offPath)
+				"installed as %s, which is not in PATH", p.offPath)
 		case p.name == "ip":
 			out.warn("program", p.name, f.install(p.name),
 				"not installed; Slipway does not need it, but it helps to find problems")
 		case p.name == "tini-static":
-			out.warn("program", p.name, f.install(p.name), "not installed: processes get no init that cleans up their children")
+			out.warn("program", p.name, f.install(p.name),
+				"not installed, so containers have no init process to reap zombies")
 		case p.name == "sliplog":
-			out.fail("program", p.name, "make build (or install the package of Slipway)",
-				"the log writer is not beside slipwayd")
+			out.fail("program", p.name, "make build (or install the Slipway package)",
+				"the log writer is not in the same directory as slipwayd")
 		default:
 			out.fail("program", p.name, f.install(p.name), "not installed")
 		}

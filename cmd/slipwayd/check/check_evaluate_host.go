@@ -26,7 +26,7 @@ func (out *findings) directory(o *checkOptions, d *dirFacts) {
 		out.fail("directory", d.path, "install -d -m 0711 "+d.path, "%s", d.err)
 		return
 	}
-	elsewhere := fmt.Sprintf("rmdir %s; ln -s DIRECTORY %[1]s (one on a disk; slipway rack install --dir does that)", d.path)
+	elsewhere := fmt.Sprintf("rmdir %s; ln -s DIRECTORY %[1]s (use a directory on a disk; slipway rack install --dir does this for you)", d.path)
 	switch why := unsuitable[d.filesystem]; {
 	case why != "":
 		out.fail("directory", d.path, elsewhere, "on %s: %s", d.filesystem, why)
@@ -40,14 +40,14 @@ func (out *findings) directory(o *checkOptions, d *dirFacts) {
 		low, advised = freeNodeMin, freeNodeAdvised
 	}
 	grow := "df -h " + d.existing + "; du -xh --max-depth=2 " + d.existing +
-		" | sort -h | tail (what may go?), or a larger disk"
+		" | sort -h | tail (then delete what you do not need), or use a larger disk"
 	switch {
 	case d.free < low:
 		out.fail("space", d.path, grow, "%s of %s free, less than %s", d.free, d.total, low)
 	case d.free < advised:
 		out.warn("space", d.path, grow, "%s of %s free; logs and images need %s", d.free, d.total, advised)
 	case d.inodesAll > 0 && d.inodes < inodesMin:
-		out.fail("space", d.path, "df -i "+d.existing+" (many small files: where?), or a file system with more inodes",
+		out.fail("space", d.path, "df -i "+d.existing+" (then look for many small files), or use a file system with more inodes",
 			"%d of %d inodes free", d.inodes, d.inodesAll)
 	default:
 		out.ok("space", d.path, "%s of %s free", d.free, d.total)
@@ -55,9 +55,9 @@ func (out *findings) directory(o *checkOptions, d *dirFacts) {
 	switch {
 	case !o.role.hasNode():
 	case d.quotas:
-		out.ok("storage", d.path, "is a limit: the file system has project quotas")
+		out.ok("storage", d.path, "is enforced, because the file system has project quotas")
 	default:
-		out.ok("storage", d.path, "is only a warning; a limit needs ext4 or xfs, mounted with prjquota")
+		out.ok("storage", d.path, "is not enforced, and only causes a warning; limits need ext4 or xfs, mounted with prjquota")
 	}
 	out.sync(o, d)
 }
@@ -73,14 +73,16 @@ func quantile(times []time.Duration, percent int) time.Duration {
 func (out *findings) sync(o *checkOptions, d *dirFacts) {
 	p50, p99 := quantile(d.syncs, 50), quantile(d.syncs, 99)
 	said := fmt.Sprintf("writing 4 KiB takes %s (p50), %s (p99)", rounded(p50), rounded(p99))
-	disks := "lsblk -d -o NAME,ROTA,MODEL,SIZE (a solid-state disk for --dir, that nothing else writes to much)"
+	disks := "lsblk -d -o NAME,ROTA,MODEL,SIZE (put --dir on an SSD that is not busy with other writes)"
 	switch {
 	case o.role.hasServer() && p99 > syncMax:
-		out.fail("sync", d.path, disks, "%s; above %s, servers think that others are down", said, syncMax)
+		out.fail("sync", d.path, disks, "%s; above %s, servers mistake each other for being down", said, syncMax)
 	case o.role.hasServer() && p99 > syncAdvised:
-		out.warn("sync", d.path, disks, "%s; every change of the rack waits for this, %s is good", said, syncAdvised)
+		out.warn("sync", d.path, disks, "%s; every change to the rack waits for such a write, so aim for %s or less", said,
+			syncAdvised)
 	case p99 > syncNodeAdvised:
-		out.warn("sync", d.path, disks, "%s; processes wait for this when they start, %s is good", said, syncNodeAdvised)
+		out.warn("sync", d.path, disks, "%s; starting a process waits for such a write, so aim for %s or less", said,
+			syncNodeAdvised)
 	default:
 		out.ok("sync", d.path, "%s", said)
 	}
@@ -106,9 +108,9 @@ func (out *findings) clock(f *facts) {
 	case !f.clock.synchronised:
 		out.warn("clock", "", fix, "not synchronised; certificates, timers and logs need the right time")
 	case f.clock.errorMax > clockErrorMax:
-		out.warn("clock", "", "chronyc -a makestep", "it may be wrong by %s", rounded(f.clock.errorMax))
+		out.warn("clock", "", "chronyc -a makestep", "may be off by as much as %s", rounded(f.clock.errorMax))
 	default:
-		out.ok("clock", "", "synchronised to %s", rounded(f.clock.errorMax))
+		out.ok("clock", "", "synchronised to within %s", rounded(f.clock.errorMax))
 	}
 }
 
@@ -116,8 +118,8 @@ func (out *findings) limits(o *checkOptions, f *facts) {
 	if f.files < filesAdvised {
 		out.warn("limit", "files",
 			"echo 'root - nofile 1048576' >/etc/security/limits.d/slipway.conf && ulimit -n 1048576 "+
-				"# the units of the package set LimitNOFILE",
-			"a process may open %d files here; connections are files, %d are good", f.files, filesAdvised)
+				"# the package's systemd units already set LimitNOFILE",
+			"a process may open only %d files here; each connection counts as a file, so allow at least %d", f.files, filesAdvised)
 	} else {
 		out.ok("limit", "files", "%d", f.files)
 	}
@@ -127,10 +129,10 @@ func (out *findings) limits(o *checkOptions, f *facts) {
 		out.ok("swap", "", "none")
 	case o.role.hasNode() && !f.cgroup.boundsSwap:
 		out.warn("swap", "", f.boot.withParameter(enableSwaps)+" (or "+off+")",
-			"%s on %s, and the kernel does not count it: a process can take more than its memory", f.swap.size,
+			"%s on %s, and swap accounting is off, so a process can exceed its memory limit", f.swap.size,
 			strings.Join(f.swap.devices, ", "))
 	default:
-		out.warn("swap", "", off, "%s on %s: a server or router that is swapped out answers late", f.swap.size,
+		out.warn("swap", "", off, "%s on %s: a server or router responds slowly once it has been swapped out", f.swap.size,
 			strings.Join(f.swap.devices, ", "))
 	}
 }
@@ -142,8 +144,8 @@ func (out *findings) network(o *checkOptions, f *facts) {
 	}
 	for _, r := range f.overlaps {
 		out.fail("network", o.network.String(),
-			"slipwayd server --bootstrap --network 172.20.0.0/14 (or another that is free; when the rack is made)",
-			"%s on %s overlaps with it: processes would get addresses that are used there", r.to, r.link)
+			"slipwayd server --bootstrap --network 172.20.0.0/14 (or any other unused range, when you create the rack)",
+			"%s on %s overlaps with it: processes would get addresses that are already in use", r.to, r.link)
 	}
 	if len(f.overlaps) == 0 {
 		out.ok("network", o.network.String(), "free, for processes")
@@ -158,15 +160,15 @@ func (f *facts) usualMTU(l linkFacts) string {
 func (out *findings) links(f *facts) {
 	switch {
 	case f.link.name == "":
-		out.warn("mtu", "", "ip route show default", "no default route: the machine cannot reach other registries")
+		out.warn("mtu", "", "ip route show default", "no default route: the machine cannot reach public registries")
 	case f.link.mtu < mtuMin:
 		out.fail("mtu", f.link.name, f.usualMTU(f.link),
-			"%d; below %d processes could not be sent the smallest packets of IPv4", f.link.mtu, mtuMin)
+			"%d is too small; processes need a link with an MTU of at least %d", f.link.mtu, mtuMin)
 	case f.link.mtu < mtuUsual:
 		out.warn("mtu", f.link.name, f.usualMTU(f.link)+" # only if its whole network supports that",
-			"%d: processes get %d, if this link leads to the other nodes", f.link.mtu, f.link.mtu-overlayHead)
+			"%d: if this link leads to the other nodes, processes get an MTU of %d", f.link.mtu, f.link.mtu-overlayHead)
 	default:
-		out.ok("mtu", f.link.name, "%d: processes get %d between nodes", f.link.mtu, f.link.mtu-overlayHead)
+		out.ok("mtu", f.link.name, "%d: processes get an MTU of %d between nodes", f.link.mtu, f.link.mtu-overlayHead)
 	}
 }
 
@@ -204,7 +206,7 @@ func (out *findings) port(f *facts, p portFact) {
 			p.err)
 	case h.device != "":
 		out.warn("port", object, "ip link delete "+h.device+" (if nothing uses it)",
-			"in use by device %s, needed for %s: two networks can share a port if their numbers differ", h.device, p.use)
+			"in use by device %s, needed for %s: two VXLAN networks can share a port if their IDs differ", h.device, p.use)
 	case h.unit != "":
 		out.fail("port", object, "systemctl disable --now "+h.unit+other, "in use by %s (process %d), needed for %s",
 			h.program, h.pid, p.use)
@@ -212,7 +214,7 @@ func (out *findings) port(f *facts, p portFact) {
 		out.fail("port", object, fmt.Sprintf("kill %d%s", h.pid, other), "in use by %s (process %d), needed for %s",
 			h.program, h.pid, p.use)
 	case !f.root && p.port < 1024:
-		out.fail("port", object, "sudo slipwayd check", "not for this user: %s", p.err)
+		out.fail("port", object, "sudo slipwayd check", "this user may not listen on it: %s", p.err)
 	default:
 		out.fail("port", object, fmt.Sprintf("ss -lnp 'sport = :%d'%s", p.port, other), "not free, needed for %s: %s", p.use,
 			p.err)
@@ -224,12 +226,12 @@ func (out *findings) peer(o *checkOptions, f *facts, p peerFact) {
 	switch p.err {
 	case "":
 	case dialUnknown:
-		out.fail("peer", p.addr, fmt.Sprintf("echo 'ADDRESS %s' >>/etc/hosts (or its name in DNS)", host),
-			"no address has this name: %s", p.cause)
+		out.fail("peer", p.addr, fmt.Sprintf("echo 'ADDRESS %s' >>/etc/hosts (or add the name to your DNS)", host),
+			"the name does not resolve: %s", p.cause)
 		return
 	case dialRefused:
 		out.fail("peer", p.addr, "systemctl start slipway-server (on "+host+")",
-			"the machine is up, but nothing listens there, or its firewall refuses")
+			"the machine is up, but nothing listens there, or its firewall refuses the connection")
 		return
 	case dialSilent:
 		out.fail("peer", p.addr,
@@ -247,20 +249,20 @@ func (out *findings) peer(o *checkOptions, f *facts, p peerFact) {
 	}
 	switch {
 	case o.role.hasServer() && trip > tripMax:
-		out.fail("peer", p.addr, "ping -c 5 "+host+" (servers of one rack belong into one region)",
-			"%s away; above %s, servers think that others are down", rounded(trip), tripMax)
+		out.fail("peer", p.addr, "ping -c 5 "+host+" (keep the servers of a rack in one region)",
+			"%s away; above %s, servers mistake each other for being down", rounded(trip), tripMax)
 	case trip > advised:
-		out.warn("peer", p.addr, "ping -c 5 "+host, "%s away; %s is good", rounded(trip), advised)
+		out.warn("peer", p.addr, "ping -c 5 "+host, "%s away; aim for %s or less", rounded(trip), advised)
 	default:
 		out.ok("peer", p.addr, "%s away", rounded(trip))
 	}
 	out.offset(p)
 	if o.role.hasNode() && p.link.name != "" && p.link.mtu < mtuMin {
 		out.fail("mtu", p.addr, f.usualMTU(p.link),
-			"%d on %s, the way there; %d is the least", p.link.mtu, p.link.name, mtuMin)
+			"%d on %s, which leads to this peer; the minimum is %d", p.link.mtu, p.link.name, mtuMin)
 	} else if o.role.hasNode() && p.link.name != "" && p.link.mtu < mtuUsual {
-		out.warn("mtu", p.addr, "", "%d on %s, the way there: processes get %d", p.link.mtu, p.link.name,
-			p.link.mtu-overlayHead)
+		out.warn("mtu", p.addr, "", "%d on %s, which leads to this peer: processes get an MTU of %d",
+			p.link.mtu, p.link.name, p.link.mtu-overlayHead)
 	}
 }
 
@@ -270,7 +272,7 @@ func (out *findings) offset(p peerFact) {
 		return // it has no registry to ask
 	}
 	apart := max(0, p.offset.Abs()-p.precision)
-	fix := "chronyc -a makestep (on the machine that is wrong)"
+	fix := "chronyc -a makestep (on the machine whose clock is wrong)"
 	switch {
 	case apart > offsetMax:
 		out.fail("clock", p.addr, fix, "its clock and this one are %s apart; certificates would not be valid yet",
@@ -278,6 +280,6 @@ func (out *findings) offset(p peerFact) {
 	case apart > offsetAdvised:
 		out.warn("clock", p.addr, fix, "its clock and this one are %s apart", rounded(p.offset.Abs()))
 	default:
-		out.ok("clock", p.addr, "its clock agrees to %s", rounded(p.precision))
+		out.ok("clock", p.addr, "its clock agrees with this one to within %s", rounded(p.precision))
 	}
 }

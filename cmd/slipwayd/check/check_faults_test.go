@@ -39,7 +39,7 @@ func hostFaults() []fault {
 		{"no nftables", roleDev, func(f *facts) { f.features[4].err = "no such file" }, "kernel", "nftables", statusFailed, "no such file", "modprobe nf_tables"},
 		{"no overlay", roleAgent, func(f *facts) { f.features[0].err = "no such device" }, "kernel", "overlay", statusFailed, "no such device", "modprobe overlay"},
 		{"no groups", roleAgent, func(f *facts) { f.cgroup = cgroupFacts{} }, "cgroups", "", statusFailed, "no control groups", "mount -t cgroup2"},
-		{"no memory", roleAgent, func(f *facts) { f.cgroup.controllers = []string{"cpu", "pids"} }, "cgroups", "memory", statusFailed, "no control of memory", "cgroup_enable=memory"},
+		{"no memory", roleAgent, func(f *facts) { f.cgroup.controllers = []string{"cpu", "pids"} }, "cgroups", "memory", statusFailed, "memory controller is not enabled", "cgroup_enable=memory"},
 		{"v2 without pids", roleAgent, func(f *facts) { f.cgroup.controllers = []string{"cpu", "memory"} }, "cgroups", "pids", statusFailed, "not enabled", "echo +pids"},
 		{"v1 without freezer", roleDev, func(f *facts) {
 			f.cgroup = cgroupFacts{version: 1, controllers: strings.Fields("cpu memory pids devices"), boundsSwap: true}
@@ -48,7 +48,7 @@ func hostFaults() []fault {
 
 		{"no runc", roleAgent, program("runc", programFact{}), "program", "runc", statusFailed, "not installed", "apt-get install -y runc"},
 		{"no shim", roleAgent, program("containerd-shim-runc-v2", programFact{}), "program", "containerd-shim-runc-v2", statusFailed, "not installed", "apt-get install -y containerd"},
-		{"nft aside", roleAgent, program("nft", programFact{offPath: "/usr/sbin/nft"}), "program", "nft", statusFailed, "not on the path", "export PATH="},
+		{"nft aside", roleAgent, program("nft", programFact{offPath: "/usr/sbin/nft"}), "program", "nft", statusFailed, "not in PATH", "export PATH="},
 		{"dnf", roleAgent, func(f *facts) {
 			f.installer = "dnf install -y"
 			program("ip", programFact{})(f)
@@ -64,8 +64,8 @@ func hostFaults() []fault {
 			f.daemon = ""
 			program("containerd", programFact{})(f)
 		}, "program", "containerd", statusFailed, "not installed", "apt-get install -y containerd"},
-		{"no init", roleAgent, program("tini-static", programFact{}), "program", "tini-static", statusWarning, "cleans up", "apt-get install -y tini"},
-		{"no log writer", roleAgent, program("sliplog", programFact{}), "program", "sliplog", statusFailed, "not beside slipwayd", "make build"},
+		{"no init", roleAgent, program("tini-static", programFact{}), "program", "tini-static", statusWarning, "reap zombies", "apt-get install -y tini"},
+		{"no log writer", roleAgent, program("sliplog", programFact{}), "program", "sliplog", statusFailed, "not in the same directory as slipwayd", "make build"},
 
 		{"tmpfs", roleServer, on("tmpfs"), "directory", "/var/lib/slipway", statusFailed, "lost after a restart", "--dir"},
 		{"nfs", roleAgent, on("nfs"), "directory", "/var/lib/slipway", statusFailed, "locks and syncs", "--dir"},
@@ -76,15 +76,15 @@ func hostFaults() []fault {
 		{"disk nearly full", roleDev, func(f *facts) { f.dir.free = 19 * api.GiB }, "space", "/var/lib/slipway", statusWarning, "20 GiB", "df -h"},
 		{"no inodes", roleServer, func(f *facts) { f.dir.inodes = 9 }, "space", "/var/lib/slipway", statusFailed, "inodes", "df -i"},
 		{"slow disk", roleServer, slow(11 * time.Millisecond), "sync", "/var/lib/slipway", statusWarning, "11ms (p99)", "lsblk"},
-		{"hanging disk", roleServer, slow(time.Second), "sync", "/var/lib/slipway", statusFailed, "think that others are down", "lsblk"},
-		{"slow disk of a node", roleAgent, slow(time.Second), "sync", "/var/lib/slipway", statusWarning, "processes wait for this", "lsblk"},
+		{"hanging disk", roleServer, slow(time.Second), "sync", "/var/lib/slipway", statusFailed, "mistake each other for being down", "lsblk"},
+		{"slow disk of a node", roleAgent, slow(time.Second), "sync", "/var/lib/slipway", statusWarning, "starting a process waits", "lsblk"},
 
 		{"clock", roleAgent, func(f *facts) { f.clock.synchronised = false }, "clock", "", statusWarning, "not synchronised", "apt-get install -y chrony"},
 		{"clock of dnf", roleServer, func(f *facts) { f.clock.synchronised, f.installer = false, "dnf install -y" }, "clock", "", statusWarning, "not synchronised", "chronyd"},
 		{"loose clock", roleServer, func(f *facts) { f.clock.errorMax = 3 * time.Second }, "clock", "", statusWarning, "3s", "makestep"},
 		{"few files", roleServer, func(f *facts) { f.files = 4096 }, "limit", "files", statusWarning, "4096", "ulimit -n 1048576"},
 		{"swap", roleServer, swap(true), "swap", "", statusWarning, "1 GiB on /dev/sda2", "swapoff -a"},
-		{"swap that is not counted", roleAgent, swap(false), "swap", "", statusWarning, "more than its memory", "swapaccount=1"},
+		{"swap that is not counted", roleAgent, swap(false), "swap", "", statusWarning, "exceed its memory limit", "swapaccount=1"},
 	}
 }
 
@@ -95,14 +95,14 @@ func networkFaults() []fault {
 	}
 	mtuOf := func(mtu int) func(*facts) { return func(f *facts) { f.link.mtu = mtu } }
 	return []fault{
-		{"small packets", roleAgent, mtuOf(1400), "mtu", "eth0", statusWarning, "processes get 1350", "mtu 1500"},
+		{"small packets", roleAgent, mtuOf(1400), "mtu", "eth0", statusWarning, "processes get an MTU of 1350", "mtu 1500"},
 		{"smaller packets", roleAgent, mtuOf(600), "mtu", "eth0", statusFailed, "600", "ip link set dev eth0 mtu"},
 		{"addresses of somebody else", roleServer, func(f *facts) {
 			f.overlaps = []routeFact{{to: netip.MustParsePrefix("10.200.0.0/24"), link: "eth1"}}
 		}, "network", "10.192.0.0/10", statusFailed, "10.200.0.0/24 on eth1", "--network"},
 		{"no route", roleAgent, func(f *facts) { f.link = linkFacts{} }, "mtu", "", statusWarning, "no default route", "ip route"},
 		{"small packets to a peer", roleAgent, func(f *facts) { f.peers[0].link = linkFacts{"wg0", 600} }, "mtu", "10.0.0.12:7420", statusFailed, "600 on wg0", "dev wg0"},
-		{"Tailscale", roleAgent, func(f *facts) { f.peers[0].link = linkFacts{"tailscale0", 1280} }, "mtu", "10.0.0.12:7420", statusWarning, "processes get 1230", ""},
+		{"Tailscale", roleAgent, func(f *facts) { f.peers[0].link = linkFacts{"tailscale0", 1280} }, "mtu", "10.0.0.12:7420", statusWarning, "processes get an MTU of 1230", ""},
 		{"no container starts", roleAgent, fails(hostprobe.Start), "container", "start", statusFailed, "cannot start: the cause", "runc"},
 		{"no signals", roleAgent, fails(hostprobe.Signal), "container", "signal", statusFailed, "cannot signal", "apparmor"},
 		{"no rule explains it", roleAgent, fails(hostprobe.Peer), "firewall", "peer", statusFailed, "another process", "ip rule"},
@@ -127,7 +127,7 @@ func networkFaults() []fault {
 			fails(hostprobe.Inbound)(f)
 			f.chains = append(f.chains, chainFact{family: "ip", table: "filter", name: "OUTPUT", hook: "output", policy: "drop", ufw: true})
 		}, "firewall", "ip filter OUTPUT", statusFailed, "connect to its processes", "ufw allow out on slw+"},
-		{"no br_netfilter", roleAgent, func(f *facts) { f.noBridgeFilter = true }, "kernel", "br_netfilter", statusWarning, "close apps", "modprobe br_netfilter"},
+		{"no br_netfilter", roleAgent, func(f *facts) { f.noBridgeFilter = true }, "kernel", "br_netfilter", statusWarning, "cannot be isolated", "modprobe br_netfilter"},
 		{"own rules", roleAgent, forwardDrops(chainFact{family: "inet", table: "site", name: "fw"}), "firewall", "inet site fw", statusFailed, "drops", `insert rule inet site fw iifname slw* accept`},
 		{"input", roleServer, func(f *facts) {
 			f.chains = append(f.chains, chainFact{family: "inet", table: "filter", name: "input", hook: "input", policy: "drop"})
@@ -144,7 +144,7 @@ func networkFaults() []fault {
 		{"a VPN", roleAgent, taken(7425, portOwner{program: "vpn", pid: 9}), "port", "udp/7425", statusWarning, "encrypted network", "--wireguard-addr"},
 		{"flannel", roleAgent, taken(4789, portOwner{device: "flannel.1"}), "port", "udp/4789", statusWarning, "flannel.1", "ip link delete flannel.1"},
 
-		{"unknown name", roleServer, peerIs(dialUnknown), "peer", "10.0.0.12:7420", statusFailed, "no address", "/etc/hosts"},
+		{"unknown name", roleServer, peerIs(dialUnknown), "peer", "10.0.0.12:7420", statusFailed, "does not resolve", "/etc/hosts"},
 		{"refused", roleAgent, peerIs(dialRefused), "peer", "10.0.0.12:7420", statusFailed, "nothing listens", "systemctl start slipway-server (on 10.0.0.12)"},
 		{"silent", roleAgent, peerIs(dialSilent), "peer", "10.0.0.12:7420", statusFailed, "a firewall is in the way", "TCP port 7420"},
 		{"no way", roleServer, peerIs(dialOther), "peer", "10.0.0.12:7420", statusFailed, "the cause", "ip route get 10.0.0.12"},

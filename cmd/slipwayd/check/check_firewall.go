@@ -17,8 +17,8 @@ const (
 	narrowUFW      = "ufw route allow out on slw+ from %s && ufw route delete allow out on slw+"
 	allowFirewalld = "firewall-cmd --permanent --zone=trusted --add-interface=slw+ && " +
 		"firewall-cmd --permanent --zone=trusted --add-source=%s && firewall-cmd --reload"
-	openPorts = "it drops traffic without a rule: open the ports of the rack between its machines, " +
-		"see the table of ports in docs/rack/install.md"
+	openPorts = "this chain drops traffic that no rule allows; open the rack's ports between its machines " +
+		"(see the table of ports in docs/rack/install.md)"
 )
 
 // hooks says which chains the packets of each step of the probe pass.
@@ -32,7 +32,7 @@ var hooks = map[hostprobe.Step]string{
 func (out *findings) firewall(o *checkOptions, f *facts) {
 	if f.noBridgeFilter && o.role.hasNode() {
 		out.warn("kernel", "br_netfilter", fmt.Sprintf(persistModules, "br_netfilter"),
-			"not found: with this node, the rack cannot close apps to each other")
+			"not found; while this node is in the rack, apps cannot be isolated from each other")
 	}
 	before := len(*out)
 	blamed := map[chainFact]bool{}
@@ -53,7 +53,7 @@ func (out *findings) firewall(o *checkOptions, f *facts) {
 			out.warn("firewall", c.String(), fmt.Sprintf(narrowUFW, o.processes()),
 				"a rule opens the hostPorts of all services to everybody, even ports that ufw denies")
 		case o.role == roleAgent && !c.toBridge && !c.exempt():
-			out.warn("firewall", c.String(), c.fix(o, f), "it may drop the traffic from the processes of other nodes")
+			out.warn("firewall", c.String(), c.fix(o, f), "this chain may drop traffic from processes on other nodes")
 		}
 	}
 	if len(*out) == before && !o.role.hasNode() {
