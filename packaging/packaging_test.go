@@ -271,7 +271,8 @@ func TestInstall(t *testing.T) {
 		t.Errorf("data directory: %v, %v", info, err)
 	}
 	edited := "SLIPWAY_START=--join 10.0.0.11:7420\n"
-	for name, text := range map[string]string{"etc/slipway/server.env": edited, "etc/slipway/join-server.token": "secret", "var/lib/slipway/raft": "data"} {
+	for name, text := range map[string]string{"etc/slipway/server.env": edited, "etc/slipway/join-server.token": "secret",
+		"etc/slipway/boot.sh": "true", "var/lib/slipway/raft": "data"} {
 		if err := os.WriteFile(filepath.Join(m.root, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -281,7 +282,8 @@ func TestInstall(t *testing.T) {
 		t.Errorf("an upgrade changed server.env to %q", got)
 	}
 	m.dpkg("-r", "slipway")
-	if m.has("usr/bin/slipwayd") || m.read("etc/slipway/server.env") != edited || m.read("etc/slipway/join-server.token") != "secret" {
+	if m.has("usr/bin/slipwayd") || m.read("etc/slipway/server.env") != edited || m.read("etc/slipway/join-server.token") != "secret" ||
+		!m.has("etc/slipway/boot.sh") {
 		t.Error("removed: the program is there, or what the operator wrote is not")
 	}
 	if said := m.dpkg("-P", "slipway"); !strings.Contains(said, "/var/lib/slipway stays") {

@@ -90,7 +90,9 @@ func TestRentedMachines(t *testing.T) {
 
 	uninstall := []string{"rack", "uninstall", a.root(), b.root(), c.root()}
 	l.fails(uninstall, "is a server of the rack for "+domain, "add --yes")
+	a.run("echo true >/etc/slipway/boot.sh") // as a fix from slipwayd check does
 	l.must(append(uninstall, "--yes")...)
+	a.run("test -s /etc/slipway/boot.sh")
 	if left := a.run("pgrep -l 'slip|testapp'; command -v slipwayd; true"); left != "" {
 		t.Errorf("the machine keeps %s", left)
 	}

@@ -8,7 +8,7 @@ uninstall() {
 	remove_brought
 	rm -rf $cache $added $added.before
 	[ $keep != all ] || return 0
-	rm -rf /etc/slipway/*.env /etc/slipway/*.token
+	rm -rf /etc/slipway/*.env /etc/slipway/*.token /etc/slipway/boot.sh
 	rmdir /etc/slipway/home /etc/slipway 2>/dev/null || true
 	[ -d $data ] || return 0
 	set -- $data/ -mindepth 1 -maxdepth 1 ! -name lost+found
