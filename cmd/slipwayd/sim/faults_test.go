@@ -14,7 +14,7 @@ var (
 )
 
 // regressions are more seeds to run, which once broke something.
-var regressions = []uint64{24, 50, 51, 267}
+var regressions = []uint64{24, 50, 51, 211, 267}
 
 // shapes are the racks that are simulated.
 var shapes = []struct{ servers, nodes int }{{1, 4}, {3, 4}, {5, 6}, {3, 12}}

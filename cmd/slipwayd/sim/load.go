@@ -13,7 +13,7 @@ import (
 const (
 	// copyLoad is the CPU that a copy of a scaled service should use, in thousandths of a core.
 	copyLoad = 125
-	// remembered is for how long copies stay that were needed, and a while in which the decision is not applied yet.
+	// remembered is how long copies stay after they were needed, plus the time over which the load is averaged.
 	remembered = 6 * time.Minute
 )
 
@@ -59,6 +59,7 @@ func (s *Server) scale() {
 			entries = append(entries, state.Entry{At: s.now(), Actor: "rack", Command: c})
 		}
 		if len(entries) > 0 {
+			s.w.scaledAt[s.now().UnixMilli()] = s.w.Now
 			s.propose(entries, nil)
 		}
 	})
@@ -89,10 +90,11 @@ func (s *Server) measure() *autoscale.Measured {
 	return m
 }
 
-// checkScale: the load decides only within the limits, and never takes away copies that it needed at all times of the
-// last minutes.
-func (w *World) checkScale(before *state.View, c state.Command) {
-	cmd, ok := c.(state.Autoscale)
+// checkScale checks that autoscaling stays within the limits, and never removes copies that the load needed throughout
+// the minutes before the decision. That may be long before the commit: if a leader loses its majority just after it
+// has decided, Raft can commit the entry once the majority is back.
+func (w *World) checkScale(before *state.View, e state.Entry) {
+	cmd, ok := e.Command.(state.Autoscale)
 	if !ok {
 		return
 	}
@@ -100,9 +102,16 @@ func (w *World) checkScale(before *state.View, c state.Command) {
 	if cmd.Count < limits.Min || cmd.Count > limits.Max {
 		w.fail("%s is scaled to %d copies, it has from %d to %d", cmd.Key, cmd.Count, limits.Min, limits.Max)
 	}
+	decided, ok := w.scaledAt[e.At.UnixMilli()]
+	if !ok {
+		w.fail("%s is scaled to %d copies, but no leader decided that at %s", cmd.Key, cmd.Count, e.At)
+	}
 	for _, d := range slices.Backward(w.demand[cmd.Key]) {
+		if d.at.After(decided) {
+			continue
+		}
 		least = min(least, d.copies)
-		if w.Now.Sub(d.at) > remembered {
+		if decided.Sub(d.at) > remembered {
 			break
 		}
 	}

@@ -54,6 +54,8 @@ type World struct {
 	unheard  map[api.ProcessID]string // the volume of each process whose start they do not know yet
 	moves    map[string]*move         // in progress, keyed as volumes
 	demand   map[api.ServiceKey][]demand
+	// scaledAt has the true time of each decision to scale. Its key is the leader's own clock, in Unix milliseconds.
+	scaledAt map[int64]time.Time
 }
 
 // Behaviour is how the processes of a release behave.
@@ -82,7 +84,8 @@ func NewCluster(seed uint64, servers, nodes int) *World {
 		Injected: map[string]int{}, leaders: map[uint64]string{}, acked: map[api.RequestID]time.Time{},
 		apps: map[api.ReleaseID]Behaviour{}, minimum: map[api.ServiceKey]int{}, runs: map[timerRun]bool{},
 		volumes: map[string]api.NodeID{}, moves: map[string]*move{}, demand: map[api.ServiceKey][]demand{},
-		jobs: map[api.JobID]*jobTruth{}, heard: map[string]bool{}, unheard: map[api.ProcessID]string{},
+		scaledAt: map[int64]time.Time{},
+		jobs:     map[api.JobID]*jobTruth{}, heard: map[string]bool{}, unheard: map[api.ProcessID]string{},
 	}
 	for i := range servers {
 		w.servers = append(w.servers, &Server{w: w, name: fmt.Sprintf("s%d", i+1)})
@@ -141,7 +144,7 @@ func (w *World) committed(e entry, entries []state.Entry, results []state.Result
 		}
 		if r.Err == nil {
 			w.checkTimers(before, entries[i].Command)
-			w.checkScale(before, entries[i].Command)
+			w.checkScale(before, entries[i])
 		}
 		if r.Err == nil != (results[i].Err == nil) {
 			w.fail("entry %d: a replica answers %v, the truth %v", e.index, results[i].Err, r.Err)
