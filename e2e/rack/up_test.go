@@ -1,6 +1,7 @@
 package rack
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -17,42 +18,39 @@ import (
 	"slipway/e2e/rig"
 )
 
-// clone copies the source to a directory, as a fresh clone would have it.
+// clone copies the source to a directory, with its uncommitted changes. Like a fresh clone, the copy has none of the
+// files that git ignores, such as the data of racks and the disks of virtual machines.
 func clone(t *testing.T, to string) {
 	t.Helper()
-	root, err := filepath.Abs("../..")
+	const root = "../.."
+	list, err := exec.Command("git", "-C", root, "ls-files", "-z", "--cached", "--others", "--exclude-standard").Output()
 	if err != nil {
-		t.Fatal(err)
+		t.Fatalf("git ls-files: %v", err)
 	}
-	err = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
+	for name := range strings.SplitSeq(strings.TrimSuffix(string(list), "\x00"), "\x00") {
+		if err := copyIfRegular(filepath.Join(root, name), filepath.Join(to, name)); err != nil {
+			t.Fatal(err)
 		}
-		rel, err := filepath.Rel(root, path)
-		if err != nil {
-			return err
-		}
-		switch {
-		case d.IsDir() && (rel == ".git" || rel == "bin" || rel == ".slipway"):
-			return fs.SkipDir
-		case d.IsDir():
-			return os.MkdirAll(filepath.Join(to, rel), 0o755)
-		case !d.Type().IsRegular():
-			return nil
-		}
-		info, err := d.Info()
-		if err != nil {
-			return err
-		}
-		b, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
-		return os.WriteFile(filepath.Join(to, rel), b, info.Mode().Perm())
-	})
+	}
+}
+
+// copyIfRegular copies a regular file with its permissions. It skips anything else, including a deleted file.
+func copyIfRegular(from, to string) error {
+	info, err := os.Lstat(from)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil || !info.Mode().IsRegular() {
+		return err
+	}
+	content, err := os.ReadFile(from)
 	if err != nil {
-		t.Fatal(err)
+		return err
 	}
+	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(to, content, info.Mode().Perm())
 }
 
 // fetch gets a URL below localhost, whatever certificate it shows.
