@@ -44,6 +44,7 @@ func (r *runner) request(ctx context.Context, v *state.View, host string) {
 		if cert, err = r.obtain(limited, a, c, old, way, s); err == nil {
 			delete(r.unresolved, host)
 			r.ask[host] = r.Now().Add(askEvery)
+			r.noteArrival(cert)
 			r.put(ctx, state.PutCertificate{Certificate: cert})
 			r.Log.Info("certificate obtained", "host", host, "until", cert.Until, "renew", cert.Renew)
 			return

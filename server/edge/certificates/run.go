@@ -81,6 +81,8 @@ type runner struct {
 	proved map[string]time.Time
 	// tokensUntil is when to withdraw the tokens of provers from the routers; zero if they have none.
 	tokensUntil time.Time
+	// overdue has the certificates that were already due for renewal when they arrived, by host.
+	overdue map[string]overdue
 }
 
 // Run requests and renews certificates until ctx ends.
@@ -95,7 +97,7 @@ func Run(ctx context.Context, cfg Config) error {
 		cfg.pause = defaultPause
 	}
 	r := &runner{Config: cfg, unresolved: map[string]int{}, ask: map[string]time.Time{}, shown: map[string]shown{}}
-	r.proved = map[string]time.Time{}
+	r.proved, r.overdue = map[string]time.Time{}, map[string]overdue{}
 	r.prover = &domains.Prover{
 		Purpose: domains.ForOrders, Store: cfg.Store, Resolver: cfg.Resolver, Dial: cfg.Dial, Now: cfg.Now,
 	}
@@ -117,6 +119,8 @@ func (r *runner) step(ctx context.Context) error {
 		r.put(ctx, cmd)
 	}
 	r.expireTokens(ctx, v)
+	ready, wake := r.withoutOverdue(v, plan.Request, now)
+	plan.Request, plan.Wake = ready, steps.Sooner(plan.Wake, wake)
 	host, at := r.nextAsk(plan.Valid)
 	switch {
 	case plan.Tell && !now.Before(r.tellNext):
