@@ -13,6 +13,16 @@ import (
 // and other names still get their turn. The wait ends early if an admin asks, or if the clock is corrected.
 func TestClockAheadOfTheCA(t *testing.T) {
 	t.Parallel()
+	const day = 24 * time.Hour
+	for name, ahead := range map[string]time.Duration{"seems due": 80 * day, "seems expired": 200 * day} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			checkClockAhead(t, ahead)
+		})
+	}
+}
+
+func checkClockAhead(t *testing.T, ahead time.Duration) {
 	const added = "www.customer.test"
 	r, count := newRack(t), &loss{}
 	r.trustLoopback()
@@ -20,7 +30,7 @@ func TestClockAheadOfTheCA(t *testing.T) {
 	r.dns.Set(added, "127.0.0.1")
 	r.startCA(acmetest.Config{Before: count.before})
 	r.deploy("shop", host)
-	r.forward(80 * 24 * time.Hour)
+	r.forward(ahead)
 	r.lead()
 	c := r.obtained(host, 0)
 	for _, wait := range delays[:3] {
