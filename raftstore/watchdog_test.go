@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/virtual"
 	"slipway/raftstore/boltlog"
 )
@@ -225,6 +226,7 @@ func errOrNil(err error) error {
 // TestALeaderWhoseDiskHangsIsReplaced: if the disk of the leader hangs, another server becomes the leader, although
 // Raft would send heartbeats forever.
 func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
+	need.Time(t)
 	g := newFaultyCluster(t, "s1", "s2", "s3")
 	g.create("a", 3)
 	old := g.leader()

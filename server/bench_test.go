@@ -142,6 +142,7 @@ func million(t *testing.T, s *state.State) (index uint64) {
 			t.Fatalf("%s: %v", c.Type(), r.Err)
 		}
 	}
+	apply(state.RaiseFormat{To: state.FormatNewest})
 	for i := range millionNodes {
 		id := fmt.Sprintf("n%04d", i)
 		apply(state.RegisterNode{Node: api.Node{

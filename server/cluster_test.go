@@ -17,6 +17,7 @@ import (
 	"slipway/api/machine"
 	"slipway/api/pb"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 	"slipway/e2e/ports"
 	"slipway/internal/history"
 )
@@ -130,6 +131,7 @@ func admin(t *testing.T, first *member, all []*member) *client.Client {
 // TestThreeServers: every server answers calls, also about the metrics of all, and the rack keeps working when its leader
 // stops and when a server comes back.
 func TestThreeServers(t *testing.T) {
+	need.Time(t)
 	all := startThree(t)
 	for i, m := range all {
 		if err := m.history.Add(time.Now(), []history.Sample{{Labels: history.Key("__name__", "size", "server", fmt.Sprint(i)), Value: 1}}); err != nil {

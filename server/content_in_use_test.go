@@ -8,34 +8,28 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // TestCollectionsKeepWhatIsInUse checks which images and sources the garbage collection must keep.
 func TestCollectionsKeepWhatIsInUse(t *testing.T) {
-	s, index := state.New(), uint64(0)
-	apply := func(cmd state.Command) {
-		t.Helper()
-		index++
-		if r := s.Apply(index, state.Entry{At: time.Unix(int64(index), 0), Command: cmd}); r.Err != nil || len(r.Dropped) > 0 {
-			t.Fatalf("%s: %v %q", cmd.Type(), r.Err, r.Dropped)
-		}
-	}
+	s := statetest.NewWith(t, statetest.Options{Tick: time.Second})
 	build := func(app api.AppName, id api.BuildID, digest string) {
-		apply(state.CreateBuild{Build: api.Build{ID: id, App: app, Source: "source of " + string(id),
+		s.Must(state.CreateBuild{Build: api.Build{ID: id, App: app, Source: "source of " + string(id),
 			Services: []api.ServiceSpec{{Name: "web", Image: "busybox@sha256:pinned"}}}})
 		if digest == "" {
 			return
 		}
 		p := api.ProcessID("p" + id)
-		apply(state.CreateProcess{Process: api.Process{ID: p, App: app, Service: "build", Kind: api.KindBuild, Build: id}})
-		apply(state.StartBuild{Build: id, Process: p})
-		apply(state.EndBuild{
+		s.Must(state.CreateProcess{Process: api.Process{ID: p, App: app, Service: "build", Kind: api.KindBuild, Build: id}})
+		s.Must(state.StartBuild{Build: id, Process: p})
+		s.Must(state.EndBuild{
 			Build: id, Images: map[api.ServiceName]api.Image{"web": {Repository: string(app), Digest: digest}},
 			Release: &api.Release{ID: api.ReleaseID("R" + id), App: app, Build: id},
 		})
 	}
 	for _, app := range []api.AppName{"shop", "blog"} {
-		apply(state.CreateApp{App: api.App{Name: app}})
+		s.Must(state.CreateApp{App: api.App{Name: app}})
 	}
 	build("shop", "B1", "sha256:one")
 	build("shop", "B2", "sha256:two")

@@ -8,12 +8,14 @@ import (
 
 	"slipway/api"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 	"slipway/raftstore/state"
 )
 
 // TestSourcesAreOnEveryServer: a source that one server receives is copied to all others, even to one that was down at
 // the time. A source that no server has is counted as missing.
 func TestSourcesAreOnEveryServer(t *testing.T) {
+	need.Time(t)
 	all := startThree(t)
 	away := all[(awaitLeader(t, all)+1)%3]
 	away.end()
@@ -44,6 +46,7 @@ func TestSourcesAreOnEveryServer(t *testing.T) {
 
 // TestTheKeptReleaseReachesANewServer: or the loss of the first server takes the package for its successor along.
 func TestTheKeptReleaseReachesANewServer(t *testing.T) {
+	need.Time(t)
 	all := startThree(t)
 	away := all[(awaitLeader(t, all)+1)%3]
 	away.end()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"slipway/e2e/awsfake"
+	"slipway/e2e/need"
 	"slipway/raftstore/keyring"
 	"slipway/server/cloud/kms"
 )
@@ -48,6 +49,7 @@ func secretIn(t *testing.T, dir string, keys *keyring.Keyring) (found string) {
 // keyrings from the beginning. One of them starts again without the setting, goes back to a plain file, and encrypts it
 // again.
 func TestAKeyOfKMSForTheKeyring(t *testing.T) {
+	need.Time(t)
 	awsfake.SetEnvironment(t.Setenv)
 	cloud := awsfake.New(time.Now)
 	cloud.CreateKey("alias/slipway")

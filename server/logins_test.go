@@ -19,6 +19,7 @@ import (
 	"slipway/api/client"
 	"slipway/e2e/await"
 	"slipway/e2e/issuer"
+	"slipway/e2e/need"
 	"slipway/raftstore/state"
 	"slipway/server/auth/logins"
 	"slipway/server/secrets"
@@ -153,6 +154,7 @@ func (r *loginRack) renew(after time.Duration) error {
 // TestLoginsAcrossServers: each request goes to another server, and the leader stops while a browser and a CLI are at
 // the provider.
 func TestLoginsAcrossServers(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	r, ctx := newLoginRack(t, startThree(t)), t.Context()
 	ann, browser, phone := issuer.Person("ann", "shop", "staff"), cookies{}, cookies{}
@@ -264,6 +266,7 @@ func TestALoginMintsNothing(t *testing.T) {
 
 // TestLoginsFollowTheProvider: a renewal reads the groups again, and streams end with the rights that they began with.
 func TestLoginsFollowTheProvider(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	r, ctx := oneLoginRack(t), t.Context()
 	people, racks, streams := map[string]*mockoidc.MockUser{}, map[string]*client.Client{}, map[string]chan error{}

@@ -16,28 +16,22 @@ import (
 	"slipway/e2e/virtual"
 	"slipway/raftstore"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // fakeStore is a store with one replica. It applies proposals at once, and sends updates to the loop that follows it.
 type fakeStore struct {
+	*statetest.Rack
 	t       *testing.T
 	updates chan raftstore.Update
 	fail    error // if set, every proposal returns it
 
 	mu      sync.Mutex
-	state   *state.State
-	index   uint64
 	batches []int // entries per proposal
 }
 
 func newFakeStore(t *testing.T) *fakeStore {
-	return &fakeStore{t: t, state: state.New(), updates: make(chan raftstore.Update, 1)}
-}
-
-func (f *fakeStore) View() *state.View {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.state.View()
+	return &fakeStore{Rack: statetest.NewWith(t, statetest.Options{Clock: time.Now}), t: t, updates: make(chan raftstore.Update, 1)}
 }
 
 func (f *fakeStore) Follow(context.Context, func(state.Changes) state.Changes) (*state.View, <-chan raftstore.Update) {
@@ -62,9 +56,8 @@ func (f *fakeStore) ProposeEach(_ context.Context, entries []state.Entry) ([]sta
 func (f *fakeStore) apply(c state.Command) state.Result {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.index++
-	r := f.state.Apply(f.index, state.Entry{At: time.Now(), Actor: "test", Command: c})
-	u := raftstore.Update{View: f.state.View(), Changes: r.Changes}
+	r := f.Try(c)
+	u := raftstore.Update{View: f.View(), Changes: r.Changes}
 	select {
 	case old := <-f.updates:
 		u.Changes.Merge(old.Changes)
@@ -331,7 +324,8 @@ func TestALostNodeIsReplacedAtOnce(t *testing.T) {
 		}
 		var deadline, replaced time.Time
 		l.passed = func(time.Duration) {
-			if n, _ := f.View().Node("n1"); n.Status == api.NodeReady {
+			// The node is unreachable first. The deadline is the end of the time in which other nodes can vouch for it.
+			if n, _ := f.View().Node("n1"); n.Status != api.NodeDown {
 				deadline = l.decider.livenessDue
 			}
 			for p := range f.View().ProcessesOn("n2") {

@@ -12,6 +12,7 @@ import (
 	"slipway/api/machine"
 	"slipway/api/pb"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 )
 
 const day = 24 * time.Hour
@@ -106,6 +107,7 @@ func TestAClockThatWasAheadLocksNobodyOut(t *testing.T) {
 // TestAnOldSnapshotDoesNotBringAnOldAuthorityBack: all servers start with a snapshot from before the CA was
 // replaced, one after the other.
 func TestAnOldSnapshotDoesNotBringAnOldAuthorityBack(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	all := startThreeWithLife(t, 0)
 	last := all[2]

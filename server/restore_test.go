@@ -11,6 +11,7 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 )
 
 // TestARackComesBackFromItsBackup: a new machine can continue a rack from its backup. The apps and tokens are there,
@@ -76,6 +77,7 @@ func TestARackComesBackFromItsBackup(t *testing.T) {
 // TestOneSurvivorGoesOn: when two of three servers are lost, Recover makes the third one the only server. It has all
 // acknowledged writes. The lost servers cannot take part when they come back.
 func TestOneSurvivorGoesOn(t *testing.T) {
+	need.Time(t)
 	all := startThree(t)
 	rack := admin(t, all[0], all)
 	if _, err := rack.CreateApp(t.Context(), "shop"); err != nil {

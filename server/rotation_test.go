@@ -20,6 +20,7 @@ import (
 	"slipway/api/machine"
 	"slipway/api/pb"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 	"slipway/server/steps/rotation"
 )
 
@@ -166,6 +167,7 @@ func awaitRotation(t *testing.T, all []*member, before string) {
 
 // TestRotation: while the CA is replaced, every call of a client succeeds, and all nodes follow.
 func TestRotation(t *testing.T) {
+	need.Time(t)
 	all := startThreeWithLife(t, 0)
 	token := all[0].file(t, JoinAgentTokenFile)
 	var nodes []*plainNode
@@ -291,6 +293,7 @@ func restartLeader(t *testing.T, all []*member) []*member {
 // TestShortCertificates: servers and nodes renew their certificates in time, even if these are valid only for seconds.
 // No call fails, and the leader stays the same.
 func TestShortCertificates(t *testing.T) {
+	need.Time(t)
 	const life = 9 * time.Second // long enough to renew in time on a busy machine
 	all := startThreeWithLife(t, life)
 	n := startNode(t, filepath.Join(t.TempDir(), "machine"), "n1", all[0].file(t, JoinAgentTokenFile), all)

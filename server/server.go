@@ -407,7 +407,8 @@ func (s *Server) confirmReads(
 
 // serveGRPC sets up the gRPC server for clients, agents and machines that join.
 func (s *Server) serveGRPC() {
-	options := append(s.guard.ServerOptions(s.forward), grpc.ChainUnaryInterceptor(s.confirmReads),
+	options := append(s.guard.ServerOptions(s.forward),
+		grpc.ChainUnaryInterceptor(s.unaryAtFloor, s.confirmReads), grpc.ChainStreamInterceptor(s.streamAtFloor),
 		grpc.Creds(forward.NewHandshakes(credentials.NewTLS(s.identity.Server()))), grpc.NumStreamWorkers(callWorkers))
 	s.grpc = grpc.NewServer(slices.Concat(recoverCalls(s.panics), options, connOptions)...)
 	calls.Register(s.grpc, s.control.Handlers())

@@ -14,6 +14,7 @@ import (
 	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 )
 
 // dial connects to the rack with the Go client, without the CLI.
@@ -34,6 +35,7 @@ var strange = []string{
 }
 
 func TestStrangeNames(t *testing.T) {
+	need.Time(t)
 	c := newCLI(t)
 	c.must("deploy", c.app("hello", "web"))
 	before := c.must("apps") + c.must("ps", "-a", "hello") + c.must("releases", "-a", "hello", "--json")

@@ -3,9 +3,12 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"slipway/e2e/need"
 )
 
 func TestADestructiveDeploymentAsksOnATerminal(t *testing.T) {
+	need.Time(t)
 	c := newCLI(t)
 	c.must("deploy", c.write("shop/slipway.yml", "services: {web: {image: web, volumes: ['uploads:/data']}}"))
 	dir := c.write("shop/slipway.yml", "services: {web: {image: web, volumes: ['pictures:/data']}}")

@@ -15,6 +15,7 @@ import (
 	"slipway/cmd/slipway/commands"
 	"slipway/cmd/slipway/shell"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server"
 	"slipway/server/control"
 )
@@ -60,13 +61,7 @@ var docNow = time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
 // docRack returns the state that the examples describe.
 func docRack(t *testing.T) *state.View {
 	t.Helper()
-	s, index := state.New(), uint64(0)
-	apply := func(cmd state.Command) {
-		index++
-		if r := s.Apply(index, state.Entry{At: docNow, Actor: "test", Command: cmd}); r.Err != nil || len(r.Dropped) > 0 {
-			t.Fatalf("%s: %v %q", cmd.Type(), r.Err, r.Dropped)
-		}
-	}
+	s := statetest.NewWith(t, statetest.Options{Now: docNow, Actor: "test"})
 	for i := range 6 {
 		n := api.Node{
 			ID: api.NodeID(fmt.Sprintf("n%d", i+1)), Name: fmt.Sprintf("host%d", i+1), BootID: "1",
@@ -81,9 +76,9 @@ func docRack(t *testing.T) *state.View {
 			pool = "gpu"
 			n.Devices = []api.Device{{Kind: "gpu", Vendor: "nvidia", Model: "a100", Instances: []string{"gpu0", "gpu1"}}}
 		}
-		apply(state.RegisterNode{Node: n})
+		s.Must(state.RegisterNode{Node: n})
 		cordoned := i == 4
-		apply(state.UpdateNode{Node: n.ID, Pool: &pool, Labels: map[string]string{"zone": string(rune('a' + i%3))}, Cordoned: &cordoned})
+		s.Must(state.UpdateNode{Node: n.ID, Pool: &pool, Labels: map[string]string{"zone": string(rune('a' + i%3))}, Cordoned: &cordoned})
 	}
 	spec := func(name string, cpu api.MilliCPU, memory api.Bytes) api.ServiceSpec {
 		out := api.ServiceSpec{Name: api.ServiceName(name), Priority: 50}
@@ -93,8 +88,8 @@ func docRack(t *testing.T) *state.View {
 	web, worker, train := spec("web", 500, 2*api.GiB), spec("worker", 2000, 4*api.GiB), spec("train", 1000, 8*api.GiB)
 	web.Constraints = []api.Constraint{{Attribute: "node.arch", Operator: "=", Value: "amd64"}}
 	train.Pool, train.Devices = "gpu", []api.DeviceAsk{{Kind: "gpu", Vendor: "nvidia", Count: 1}}
-	apply(state.CreateApp{App: api.App{Name: "shop"}})
-	apply(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{web, worker, train}}})
+	s.Must(state.CreateApp{App: api.App{Name: "shop"}})
+	s.Must(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{web, worker, train}}})
 	for _, placed := range []struct {
 		spec  api.ServiceSpec
 		nodes []api.NodeID
@@ -107,8 +102,8 @@ func docRack(t *testing.T) *state.View {
 			}
 			g.Copies = append(g.Copies, c)
 		}
-		apply(state.SetWant{Key: g.Key, Want: []api.Want{{Release: "R1", Count: len(g.Copies)}}})
-		apply(state.ApplyPlan{Index: index, Place: []api.Group{g}})
+		s.Must(state.SetWant{Key: g.Key, Want: []api.Want{{Release: "R1", Count: len(g.Copies)}}})
+		s.Must(state.ApplyPlan{Index: s.View().Index(), Place: []api.Group{g}})
 	}
 	return s.View()
 }

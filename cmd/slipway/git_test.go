@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/programs"
 )
 
@@ -51,6 +52,7 @@ func (r repository) runs(commit string, builds int) {
 
 // TestGitPush: a push succeeds only if its commit is live afterwards.
 func TestGitPush(t *testing.T) {
+	need.Time(t)
 	bin := t.TempDir()
 	if err := programs.Build(bin, "slipway/cmd/slipway"); err != nil {
 		t.Fatal(err)

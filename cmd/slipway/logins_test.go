@@ -12,6 +12,7 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/e2e/issuer"
+	"slipway/e2e/need"
 )
 
 // says runs slipway, and expects an exit code and some texts.
@@ -24,6 +25,7 @@ func (c *cli) says(code int, line string, texts ...string) {
 }
 
 func TestLoginThroughAProvider(t *testing.T) {
+	need.Time(t)
 	c, i := newCLI(t), issuer.Start(t)
 	login := "login " + c.addr + " --browser --name ann --ca " + c.write("ca.crt", string(c.ca.PEM())) + "/ca.crt"
 	c.says(4, login, "slipway logins provider")

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"slipway/cmd/slipway/shell"
+	"slipway/e2e/need"
 )
 
 // removes matches the name and the summary of a command that takes something away.
@@ -62,6 +63,7 @@ func (c *cli) answer(keys, line string) (int, string) {
 
 // TestWhatCannotBeUndoneAsks walks the tree of commands. On a terminal, each one that removes something asks first.
 func TestWhatCannotBeUndoneAsks(t *testing.T) {
+	need.Time(t)
 	c := newCLI(t)
 	c.must("deploy", c.write("shop/slipway.yml", "services: {web: {image: web, volumes: ['uploads:/data']}}"))
 	c.must("apps", "create", "empty")
@@ -89,6 +91,7 @@ func TestWhatCannotBeUndoneAsks(t *testing.T) {
 
 // TestTheLastProvedBackupIsNamed: it stays after a no. A yes, --yes and a script remove a backup.
 func TestTheLastProvedBackupIsNamed(t *testing.T) {
+	need.Time(t)
 	c := newCLI(t)
 	c.must("deploy", c.write("shop/slipway.yml", "resources: {database: {type: postgres}}\nservices: {web: {image: web}}"))
 	c.agent.backUp()

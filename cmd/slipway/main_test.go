@@ -20,12 +20,14 @@ import (
 	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 	"slipway/e2e/programs"
 )
 
 // TestScripts runs every command against a rack: the real control service, Raft store, steps and
 // scheduler, with agents that pretend. Run it with -update to rewrite the expected output.
 func TestScripts(t *testing.T) {
+	need.Time(t)
 	// The scripts start the CLI a thousand times. The program of this test has a whole rack in it, and takes twice the
 	// processor time to start.
 	bin := t.TempDir()

@@ -7,6 +7,7 @@ import (
 
 	"slipway/api"
 	"slipway/cmd/slipway/shell"
+	"slipway/e2e/need"
 )
 
 // TestDrainAsks: on a terminal, a drain asks for confirmation. Without a yes, nothing changes.
@@ -43,6 +44,7 @@ func TestDrainAsks(t *testing.T) {
 // TestDrainGoesOn: a drain continues when its command is interrupted, and the command says so. Another command can
 // cancel it.
 func TestDrainGoesOn(t *testing.T) {
+	need.Time(t)
 	c := newCLI(t)
 	c.must("deploy", c.app("hello", "web"))
 	for _, off := range []bool{false, true} {

@@ -12,41 +12,31 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/control"
 )
 
 // testRack is the state of a rack, built with commands and without the scheduler. It has 200 nodes in 4 zones and 3
 // pools, and copies of several services on nodes that the test chooses.
 type testRack struct {
-	t     *testing.T
-	s     *state.State
-	index uint64
-	copy  int
-	file  string
-	q     *control.Inspector
+	*statetest.Rack
+	t    *testing.T
+	copy int
+	file string
+	q    *control.Inspector
 }
 
 var inspectNow = time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
-
-func (p *testRack) apply(cmd state.Command) {
-	p.t.Helper()
-	p.index++
-	r := p.s.Apply(p.index, state.Entry{At: inspectNow, Actor: "test", Command: cmd})
-	if r.Err != nil || len(r.Dropped) > 0 {
-		p.t.Fatalf("%s: %v %q", cmd.Type(), r.Err, r.Dropped)
-	}
-}
 
 // newTestRack builds the state. With waits, it also has a service whose copies fit on no node, and leaves the GPUs of
 // one node free.
 func newTestRack(t *testing.T, waits bool) *testRack {
 	t.Helper()
-	p := &testRack{t: t, s: state.New()}
-	p.apply(state.ConfigureRack{Rack: state.Rack{Name: "test", Domain: "rack.test", ClusterID: "c1"}})
+	p := &testRack{Rack: statetest.NewWith(t, statetest.Options{Now: inspectNow, Actor: "test"}), t: t}
 	for i := range 200 {
 		p.node(i)
 	}
-	p.apply(state.PutPool{Pool: api.Pool{Name: "front", Strategy: api.EvenOut}})
+	p.Must(state.PutPool{Pool: api.Pool{Name: "front", Strategy: api.EvenOut}})
 	service := func(name string, cpu api.MilliCPU, memory api.Bytes) api.ServiceSpec {
 		s := api.ServiceSpec{Name: api.ServiceName(name), Image: "example/" + name, Priority: 50}
 		s.Scale.Ask = api.Amount{CPU: cpu, Memory: memory}
@@ -80,8 +70,8 @@ func newTestRack(t *testing.T, waits bool) *testRack {
 	})
 	if waits {
 		k := api.ServiceKey{App: "shop", Service: "big"}
-		p.apply(state.SetWant{Key: k, Want: []api.Want{{Release: "R1", Count: 3}}})
-		p.apply(state.ApplyPlan{Index: p.index, Waiting: map[api.ServiceKey]string{k: "3 waiting: not enough memory"}})
+		p.Must(state.SetWant{Key: k, Want: []api.Want{{Release: "R1", Count: 3}}})
+		p.Must(state.ApplyPlan{Index: p.View().Index(), Waiting: map[api.ServiceKey]string{k: "3 waiting: not enough memory"}})
 	}
 	p.write()
 	return p
@@ -108,7 +98,7 @@ func (p *testRack) node(i int) {
 	case i >= 140:
 		pool = "front"
 	}
-	p.apply(state.RegisterNode{Node: n})
+	p.Must(state.RegisterNode{Node: n})
 	yes := true
 	change := state.UpdateNode{Node: n.ID, Pool: &pool, Labels: map[string]string{"zone": string(rune('a' + i%4))}}
 	if i%23 == 5 {
@@ -117,22 +107,22 @@ func (p *testRack) node(i int) {
 	if i%41 == 7 {
 		change.Draining = &yes
 	}
-	p.apply(change)
+	p.Must(change)
 	if i%37 == 11 {
-		p.apply(state.SetNodeStatus{Node: n.ID, Status: api.NodeDown, Reason: "silent"})
+		p.Must(state.SetNodeStatus{Node: n.ID, Status: api.NodeDown, Reason: "silent"})
 	}
 }
 
 func (p *testRack) release(app api.AppName, id api.ReleaseID, specs ...api.ServiceSpec) {
-	p.apply(state.CreateApp{App: api.App{Name: app}})
-	p.apply(state.CreateRelease{Release: api.Release{ID: id, App: app, Services: specs}})
+	p.Must(state.CreateApp{App: api.App{Name: app}})
+	p.Must(state.CreateRelease{Release: api.Release{ID: id, App: app, Services: specs}})
 }
 
 // place puts as many copies of a service on each node as the function copies returns.
 func (p *testRack) place(app api.AppName, spec api.ServiceSpec, copies func(i int, n *api.Node) int) {
 	g := api.Group{Key: api.ServiceKey{App: app, Service: spec.Name}, Release: map[api.AppName]api.ReleaseID{"shop": "R1", "other": "R2"}[app], Ask: spec.Scale.Ask}
 	i := 0
-	for n := range p.s.View().Nodes() {
+	for n := range p.View().Nodes() {
 		for range copies(i, n) {
 			p.copy++
 			c := api.Copy{ID: api.ProcessID(fmt.Sprintf("p%d", p.copy)), Slot: len(g.Copies) + 1, Node: n.ID, Cause: "a copy was missing"}
@@ -146,14 +136,14 @@ func (p *testRack) place(app api.AppName, spec api.ServiceSpec, copies func(i in
 		}
 		i++
 	}
-	p.apply(state.SetWant{Key: g.Key, Want: []api.Want{{Release: g.Release, Count: len(g.Copies)}}})
-	p.apply(state.ApplyPlan{Index: p.index, Place: []api.Group{g}})
+	p.Must(state.SetWant{Key: g.Key, Want: []api.Want{{Release: g.Release, Count: len(g.Copies)}}})
+	p.Must(state.ApplyPlan{Index: p.View().Index(), Place: []api.Group{g}})
 }
 
 // write stores the state in a file and reads it again.
 func (p *testRack) write() {
 	var b bytes.Buffer
-	err := p.s.View().Encode(&b)
+	err := p.View().Encode(&b)
 	p.file = filepath.Join(p.t.TempDir(), "state.bin")
 	if err == nil {
 		err = os.WriteFile(p.file, b.Bytes(), 0o600)

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 func TestInspectExplain(t *testing.T) {
@@ -98,6 +99,7 @@ func TestInspectWhyNot(t *testing.T) {
 }
 
 func TestInspectLosesNodes(t *testing.T) {
+	need.Time(t)
 	p := newTestRack(t, false)
 	lacking := 0
 	for n := range p.q.View.Nodes() {

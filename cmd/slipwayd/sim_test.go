@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"slipway/e2e/need"
 )
 
 func simulate(t *testing.T, args ...string) (string, error) {
@@ -16,6 +18,7 @@ func simulate(t *testing.T, args ...string) (string, error) {
 }
 
 func TestSimTwiceIsTheSame(t *testing.T) {
+	need.Time(t)
 	args := []string{"--seed", "11", "--servers", "3", "--nodes", "6", "--trace"}
 	a, err := simulate(t, args...)
 	if err != nil {

@@ -234,12 +234,12 @@ func (r *rack) restored() {
 	r.says("rack servers", fresh.Name())
 }
 
-// TestBackToTheLastRelease: after an upgrade is finished, the backup from before is restored with the old version, at
+// TestBackToAnOlderFormat: after an upgrade is finished, the backup from before is restored with the old version, at
 // the address of the old server.
-func TestBackToTheLastRelease(t *testing.T) {
+func TestBackToAnOlderFormat(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
-	present, released := programs.Need(t), programs.LastRelease().Programs(t)
+	present, released := programs.Need(t), programs.Released(t, "0.4.0").Programs(t)
 	r := start(t, released, 1, 1)
 	r.notes()
 	server, node, before := r.Servers()[0], r.Nodes()[0], r.only("notes", "")

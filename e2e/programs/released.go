@@ -27,6 +27,7 @@ func Releases() []Release {
 		{"0.2.0", "e7a829ae3d735893ed0a3b7706f3203dcf7b57e1", 11},
 		{"0.3.0", "411e301b3ef46a520795fe7df526c976a077f63d", 12},
 		{"0.4.0", "86bea8cb20fa05c39bc4ed30d8bb09303015c152", 13},
+		{"0.5.0", "a106f2feb755ff2df8f09a5a80b6839e64ad907a", 14},
 	}
 }
 
@@ -34,6 +35,18 @@ func Releases() []Release {
 func LastRelease() Release {
 	all := Releases()
 	return all[len(all)-1]
+}
+
+// Released returns a certain release, for a test of what that one has left behind.
+func Released(t testing.TB, version string) Release {
+	t.Helper()
+	for _, r := range Releases() {
+		if r.Version == version {
+			return r
+		}
+	}
+	t.Fatalf("version %s was never released", version)
+	return Release{}
 }
 
 // Tree returns a temporary directory with the sources of the release. If the Git history does not contain them, it

@@ -29,13 +29,13 @@ func (r *rack) awaitInWeb(app, script, want string) {
 	})
 }
 
-// TestLinksOfTheLastReleaseSurviveRenames: the last release has made the link, the pooler and the first new password.
-func TestLinksOfTheLastReleaseSurviveRenames(t *testing.T) {
+// TestLinksOfAnOlderReleaseSurviveRenames: version 0.4.0 has made the link, the pooler and the first new password.
+func TestLinksOfAnOlderReleaseSurviveRenames(t *testing.T) {
 	need.Long(t)
 	const user = "resources: {main: {type: postgres}}" + linkedService
 	const query = `psql "$MAIN_URL" -Atc "SELECT 'answer from $MAIN_HOST'"`
 	present := programs.Need(t)
-	r := startWith(t, rig.Config{Place: rig.InOneProcess, Bin: programs.LastRelease().Programs(t)})
+	r := startWith(t, rig.Config{Place: rig.InOneProcess, Bin: programs.Released(t, "0.4.0").Programs(t)})
 	r.BaseImages("postgres", "pgbouncer")
 	r.mustDeployText("owner", "resources: {main: {type: postgres, options: "+
 		"{version: 15, cpu: 20, mem: 128, pooler: true, poolerImage: pgbouncer}}}"+linkedService)

@@ -49,27 +49,19 @@ func keepsData(t *testing.T, release programs.Release) {
 	for _, resource := range []string{"database", "cache"} {
 		contains(t, "a backup of the release", d.Must("resources", "backup", resource, "-a", d.app), "proved")
 	}
-	// With generations, Postgres has an archive. A restore then starts other processes, and another window.
-	archive, generations, windows := withArchive{rack: r, app: d.app}, release.Format >= state.FormatVolumes, 1
-	if generations {
-		archive.awaitWindows(windows)
+	archive := withArchive{rack: r, app: d.app}
+	if release.Format >= state.FormatVolumes { // before that, Postgres had no archive
+		archive.awaitWindows(1)
 	}
 	backups, databases, all := d.backups(d.app), d.resources(), d.lasting()
 
 	d.upgradeTo(programs.Need(t))
+	archive.awaitWindows(1)
 	d.kept(databases, "the upgrade")
 	d.stillRuns(all, "the upgrade")
-	if said, code := d.Slipway("status"); code != 3 || !strings.Contains(said, "slipway rack upgrade") {
-		t.Errorf("an upgrade that is not finished: exit code %d\n%s", code, said)
+	if release.Format < state.FormatNewest {
+		d.finishesUpgrade(backups)
 	}
-	d.restoresAll(backups, "before the end of the upgrade")
-	if generations {
-		databases, all, windows = d.resources(), d.lasting(), 2
-	}
-	d.Must("rack", "upgrade", "--finish")
-	archive.awaitWindows(windows)
-	d.kept(databases, "the end of the upgrade")
-	d.stillRuns(all, "the end of the upgrade")
 
 	d.killResources()
 	d.check("the databases started again")
@@ -87,6 +79,20 @@ func keepsData(t *testing.T, release programs.Release) {
 		said, code := d.Slipway("status")
 		return said, code == 0
 	})
+}
+
+// finishesUpgrade restores the backups while the rack has the older format, and then raises the format.
+func (d *data) finishesUpgrade(backups []api.Backup) {
+	d.T.Helper()
+	if said, code := d.Slipway("status"); code != 3 || !strings.Contains(said, "slipway rack upgrade") {
+		d.T.Errorf("an upgrade that is not finished: exit code %d\n%s", code, said)
+	}
+	d.restoresAll(backups, "before the end of the upgrade")
+	databases, all := d.resources(), d.lasting()
+	d.Must("rack", "upgrade", "--finish")
+	withArchive{rack: d.rack, app: d.app}.awaitWindows(2) // the restore has started another one
+	d.kept(databases, "the end of the upgrade")
+	d.stillRuns(all, "the end of the upgrade")
 }
 
 // upgradeTo starts the rack again with other programs.

@@ -356,8 +356,10 @@ func continues(t *testing.T, release programs.Release) {
 		t.Errorf("processes before the upgrade:\n%s\nand after:\n%s", running, now)
 	}
 	r.keeps("one", "after the upgrade", before)
-	r.trouble("upgrade/rack", "unfinished")
-	r.Must("rack", "upgrade", "--finish")
+	if release.Format < state.FormatNewest {
+		r.trouble("upgrade/rack", "unfinished")
+		r.Must("rack", "upgrade", "--finish")
+	}
 	if out, _ := r.Slipway("status"); strings.Contains(out, "upgrade") {
 		t.Errorf("status after the end of the upgrade:\n%s", out)
 	}

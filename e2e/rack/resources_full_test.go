@@ -40,13 +40,13 @@ for n in $(seq 5000); do echo "SET cache$n $v EX 3600"; done | redis-cli --pipe 
 redis-cli -r 50 RPUSH jobs $v | tail -n 2`
 )
 
-// TestAFullPoolerAndAFullRedis fills servers that the last release has started, and that keep running in the upgrade.
+// TestAFullPoolerAndAFullRedis fills servers that version 0.4.0 has started, and that keep running in the upgrade.
 func TestAFullPoolerAndAFullRedis(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
 	const app = "limits"
 	present := programs.Need(t)
-	r := startWith(t, rig.Config{Place: rig.InOneProcess, Bin: programs.LastRelease().Programs(t)})
+	r := startWith(t, rig.Config{Place: rig.InOneProcess, Bin: programs.Released(t, "0.4.0").Programs(t)})
 	r.BaseImages("postgres", "pgbouncer", "redis")
 	r.mustDeployText(app, limitedApp)
 	servers := func() []api.ProcessID {

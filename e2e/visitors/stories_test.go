@@ -16,8 +16,10 @@ import (
 	"github.com/google/go-containerregistry/pkg/registry"
 
 	"slipway/e2e/awsfake"
+	"slipway/e2e/programs"
 	"slipway/e2e/rig"
 	"slipway/internal/lease"
+	"slipway/raftstore/state"
 )
 
 // This file has the cases that take several steps.
@@ -289,5 +291,7 @@ func finishUpgrade(s *scene) {
 		s.upgrade(p)
 		s.wait(calm)
 	}
-	s.expectCommand("rack upgrade --finish")
+	if programs.LastRelease().Format < state.FormatNewest {
+		s.expectCommand("rack upgrade --finish")
+	}
 }

@@ -159,7 +159,7 @@ func closedNetwork(t *testing.T) []string {
 // withConffiles packs some programs with the scripts of version 0.2.0, for which dpkg looked after the settings.
 func withConffiles(t *testing.T, bin string) string {
 	out := t.TempDir()
-	script := filepath.Join(programs.Releases()[1].Tree(t), "scripts/deb.sh")
+	script := filepath.Join(programs.Released(t, "0.2.0").Tree(t), "scripts/deb.sh")
 	if text, err := exec.Command(script, "v0.0.0", bin, out).CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", script, err, text)
 	}

@@ -168,7 +168,7 @@ func (cmd StartStandby) change(c *change, r *api.VolumeRecord) *api.Error {
 	if last, ok := c.Process(s.Process); ok && Crashed(last) {
 		s.Failures, s.Problem, s.Reason = s.Failures+1, LastWords(last), ""
 		if last.Observed.ExitCode == api.ExitWasPrimary {
-			s.Reason = c.Stated(api.ReasonWasPrimary)
+			s.Reason = c.stated(api.ReasonWasPrimary)
 		}
 	}
 	if s.Process != "" && s.Status == api.StandbyRewinding { // nobody knows how far it has come

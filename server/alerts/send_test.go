@@ -11,6 +11,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/netguard"
 	"slipway/server/term"
 )
@@ -34,7 +35,7 @@ func TestOnlyChannelsOfAdminsLeadToTheServer(t *testing.T) {
 	var requests atomic.Int32
 	receiver := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { requests.Add(1) }))
 	defer receiver.Close()
-	f := fixed{view: state.New().View(), url: receiver.URL}
+	f := fixed{view: statetest.New(t).View(), url: receiver.URL}
 	r := &Runner{Config{Store: f, Secrets: f, Now: time.Now, Console: func(*state.View) string { return "" }}}
 	err := r.Test(t.Context(), &state.Channel{}, "bob")
 	if err == nil || !strings.Contains(err.Error(), "only a channel of an admin") || requests.Load() != 0 {
@@ -46,16 +47,11 @@ func TestOnlyChannelsOfAdminsLeadToTheServer(t *testing.T) {
 }
 
 func TestTheGuardKnowsTheRack(t *testing.T) {
-	s := state.New()
-	for i, c := range []state.Command{
-		state.ConfigureRack{Rack: state.Rack{Network: "10.200.0.0/16"}},
-		state.PutServer{Server: api.Server{ID: "s1", Raft: "s1.test:7422", Gossip: "198.51.100.1:7424"}},
+	s := statetest.NewWith(t, statetest.Options{Settings: state.Rack{Network: "10.200.0.0/16"}})
+	s.Must(
+		state.PutServer{Server: api.Server{ID: "s1", Raft: "s1.test:7422", Gossip: "198.51.100.1:7424", Formats: state.Formats()}},
 		state.RegisterNode{Node: api.Node{ID: "n1", Name: "one", Addr: "198.51.100.2", Capacity: api.Amount{CPU: 1, Memory: 1}}},
-	} {
-		if res := s.Apply(uint64(i+1), state.Entry{Actor: "rack", Command: c}); res.Err != nil {
-			t.Fatal(res.Err)
-		}
-	}
+	)
 	g, err := netguard.For(s.View())
 	if err != nil {
 		t.Fatal(err)

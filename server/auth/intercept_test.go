@@ -2,7 +2,6 @@ package auth
 
 import (
 	"context"
-	"sync"
 	"testing"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"slipway/api/pb"
 	"slipway/e2e/virtual"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // openStream is a stream that nobody sends on.
@@ -25,39 +25,15 @@ type openStream struct {
 // Context returns the context of the call.
 func (s openStream) Context() context.Context { return s.ctx }
 
-// store is a state that changes.
-type store struct {
-	mu    sync.Mutex
-	index uint64
-	state *state.State
-}
-
-// View implements Store.
-func (s *store) View() *state.View {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.state.View()
-}
-
-func (s *store) put(t *testing.T, cmd state.Command) {
-	t.Helper()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.index++
-	if r := s.state.Apply(s.index, state.Entry{At: time.Now(), Command: cmd}); r.Err != nil {
-		t.Fatal(r.Err)
-	}
-}
-
 // A stream ends soon after its token was revoked or has expired, and says so.
 func TestStreamEndsWithItsToken(t *testing.T) {
-	for name, end := range map[string]func(s *store){
-		"revoked": func(s *store) { s.put(t, state.DeleteToken{ID: "t"}) },
-		"expired": func(*store) { time.Sleep(time.Hour) }, // virtual
+	for name, end := range map[string]func(s *statetest.Rack){
+		"revoked": func(s *statetest.Rack) { s.Must(state.DeleteToken{ID: "t"}) },
+		"expired": func(*statetest.Rack) { time.Sleep(time.Hour) }, // virtual
 	} {
 		virtual.Test(t, func(t *testing.T) {
-			s, secret := &store{state: state.New()}, NewSecret()
-			s.put(t, state.PutToken{Token: state.Token{ID: "t", Name: "t", Role: RoleDeployer, Hash: Hash(secret), Expires: time.Now().Add(time.Hour)}})
+			s, secret := statetest.NewWith(t, statetest.Options{Clock: time.Now}), NewSecret()
+			s.Must(state.PutToken{Token: state.Token{ID: "t", Name: "t", Role: RoleDeployer, Hash: Hash(secret), Expires: time.Now().Add(time.Hour)}})
 			ctx := metadata.NewIncomingContext(t.Context(), metadata.Pairs("authorization", "Bearer "+secret))
 			ended := make(chan error, 1)
 			go func() {
@@ -88,8 +64,8 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 // A stream that ends by itself leaves nothing behind.
 func TestStreamEndsByItself(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		s, secret := &store{state: state.New()}, NewSecret()
-		s.put(t, state.PutToken{Token: state.Token{ID: "t", Name: "t", Role: RoleViewer, Hash: Hash(secret)}})
+		s, secret := statetest.NewWith(t, statetest.Options{Clock: time.Now}), NewSecret()
+		s.Must(state.PutToken{Token: state.Token{ID: "t", Name: "t", Role: RoleViewer, Hash: Hash(secret)}})
 		ctx := metadata.NewIncomingContext(t.Context(), metadata.Pairs("authorization", "Bearer "+secret))
 		guard := NewGuard(s, time.Now).Stream()
 		for _, want := range []error{nil, status.Error(codes.NotFound, "gone")} {

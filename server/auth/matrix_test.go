@@ -26,6 +26,7 @@ import (
 	"slipway/api/machine"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/calls"
 )
 
@@ -80,7 +81,7 @@ func (m method) hasApp() bool { return proto.Size(m.request("hello")) != proto.S
 // fixture is a guarded server of every method. Each handler answers with nothing: whoever gets
 // so far was let in.
 type fixture struct {
-	state   *state.State
+	*statetest.Rack
 	conn    *grpc.ClientConn            // of people
 	conns   map[string]*grpc.ClientConn // of machines
 	secrets map[string]string
@@ -89,25 +90,15 @@ type fixture struct {
 	people   *tls.Config // with which people connect
 }
 
-// View implements Store.
-func (f *fixture) View() *state.View { return f.state.View() }
-
 var now = time.Date(2026, 11, 25, 0, 0, 0, 0, time.UTC)
 
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
-	f := &fixture{state: state.New(), secrets: map[string]string{"nobody": "", "unknown": NewSecret(), "revoked": NewSecret()}}
-	index := uint64(0)
-	apply := func(cmd state.Command) {
-		index++
-		if r := f.state.Apply(index, state.Entry{At: now, Command: cmd}); r.Err != nil {
-			t.Fatal(r.Err)
-		}
-	}
-	apply(state.PutTeam{Team: api.Team{Name: "red"}, New: true})
-	apply(state.PutTeam{Team: api.Team{Name: "blue"}, New: true})
+	f := &fixture{Rack: statetest.NewWith(t, statetest.Options{Now: now}), secrets: map[string]string{"nobody": "", "unknown": NewSecret(), "revoked": NewSecret()}}
+	f.Must(state.PutTeam{Team: api.Team{Name: "red"}, New: true})
+	f.Must(state.PutTeam{Team: api.Team{Name: "blue"}, New: true})
 	for name, team := range map[api.AppName]api.TeamName{"hello": "red", "theirs": "blue", "nobodys": ""} {
-		apply(state.CreateApp{App: api.App{Name: name, Team: team}})
+		f.Must(state.CreateApp{App: api.App{Name: name, Team: team}})
 	}
 	for name, token := range map[string]state.Token{
 		"team": {Role: RoleDeployer, Teams: []api.TeamName{"red"}}, "other-team": {Role: RoleDeployer, Teams: []api.TeamName{"blue"}},
@@ -118,12 +109,12 @@ func newFixture(t *testing.T) *fixture {
 	} {
 		f.secrets[name] = NewSecret()
 		token.ID, token.Name, token.Hash = name, name, Hash(f.secrets[name])
-		apply(state.PutToken{Token: token})
+		f.Must(state.PutToken{Token: token})
 	}
-	apply(state.PutToken{Token: state.Token{ID: "revoked", Name: "revoked", Role: RoleAdmin, Hash: Hash(f.secrets["revoked"])}})
-	apply(state.DeleteToken{ID: "revoked"})
+	f.Must(state.PutToken{Token: state.Token{ID: "revoked", Name: "revoked", Role: RoleAdmin, Hash: Hash(f.secrets["revoked"])}})
+	f.Must(state.DeleteToken{ID: "revoked"})
 	f.secrets["admin-by-login"] = NewSecret()
-	apply(state.PutToken{Token: state.Token{ID: "login", Name: "login", Role: RoleAdmin, Person: &api.Person{Subject: "1"},
+	f.Must(state.PutToken{Token: state.Token{ID: "login", Name: "login", Role: RoleAdmin, Person: &api.Person{Subject: "1"},
 		Hash: Hash(f.secrets["admin-by-login"])}})
 
 	ca := newCA(t)

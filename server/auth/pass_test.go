@@ -7,30 +7,25 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/calls"
 )
 
 // TestAPassHasTheRightsOfItsToken, for as long as both are valid. A link can only be exchanged.
 func TestAPassHasTheRightsOfItsToken(t *testing.T) {
-	s, now := state.New(), time.Unix(1000, 0)
-	apply := func(c state.Command) {
-		t.Helper()
-		if r := s.Apply(s.View().Index()+1, state.Entry{At: now, Actor: "ann", Command: c}); r.Err != nil {
-			t.Fatal(r.Err)
-		}
-	}
-	g := NewGuard(s, func() time.Time { return now })
-	apply(state.PutToken{Token: state.Token{ID: "t", Name: "bob", Role: RoleDeployer, Apps: []api.AppName{"shop"},
+	s := statetest.NewWith(t, statetest.Options{Now: time.Unix(1000, 0)})
+	g := NewGuard(s, func() time.Time { return s.Now })
+	s.Must(state.PutToken{Token: state.Token{ID: "t", Name: "bob", Role: RoleDeployer, Apps: []api.AppName{"shop"},
 		Hash: Hash("token")}})
 	for secret, link := range map[string]bool{"link": true, "pass": false, "short": false} {
 		life := time.Hour
 		if secret == "short" {
 			life = time.Minute
 		}
-		apply(state.OpenPass{Pass: state.Pass{ID: hex.EncodeToString(Hash(secret)), Token: "t", Link: link,
-			Expires: now.Add(life)}})
+		s.Must(state.OpenPass{Pass: state.Pass{ID: hex.EncodeToString(Hash(secret)), Token: "t", Link: link,
+			Expires: s.Now.Add(life)}})
 	}
-	now = now.Add(time.Minute)
+	s.Now = s.Now.Add(time.Minute)
 	is := func(secret string, reads, signsIn bool) {
 		t.Helper()
 		who, err := g.Identify(secret)
@@ -46,7 +41,7 @@ func TestAPassHasTheRightsOfItsToken(t *testing.T) {
 	is("pass", true, true)
 	is("link", false, true)
 	is("short", false, false)
-	apply(state.DeleteToken{ID: "t"})
+	s.Must(state.DeleteToken{ID: "t"})
 	is("pass", false, false)
 	is("link", false, false)
 }

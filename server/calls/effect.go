@@ -16,6 +16,9 @@ func begins(kinds ...api.OperationKind) Effect { return Effect{Begins: kinds} }
 
 func none(why string) Effect { return Effect{WhyNot: why} }
 
+// Reads reports whether a call changes nothing.
+func (e Effect) Reads() bool { return e.WhyNot == reads.WhyNot }
+
 // The usual reasons why a call is not an operation.
 var (
 	reads   = none("it changes nothing")

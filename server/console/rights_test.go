@@ -24,6 +24,7 @@ import (
 	"slipway/docs"
 	"slipway/internal/uploads"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/auth"
 )
 
@@ -171,18 +172,16 @@ var callers = []string{"admin", "deployer", "viewer", "deployer-of-shop", "deplo
 
 // guarded returns a console whose rack has the real guard, and a user for each of the callers.
 func guarded(t *testing.T) (map[string]user, *fakeRack) {
-	f, s, users := &fakeRack{now: time.Now(), sound: true, tokens: map[string]api.Token{}}, state.New(), map[string]user{}
+	f, s, users := &fakeRack{now: time.Now(), sound: true, tokens: map[string]api.Token{}}, statetest.NewWith(t, statetest.Options{Clock: time.Now}), map[string]user{}
 	c := New(Config{Conn: serveRack(t, f, auth.NewGuard(s, time.Now).ServerOptions(nil)...), Now: time.Now,
 		Log: slog.New(slog.DiscardHandler), Read: readNothing, Manual: docs.Manual, Uploads: t.TempDir()})
-	for i, name := range callers[:len(callers)-1] {
+	for _, name := range callers[:len(callers)-1] {
 		role, app, _ := strings.Cut(name, "-of-")
 		secret, token := auth.NewSecret(), state.Token{ID: name, Name: name, Role: role}
 		if token.Hash = auth.Hash(secret); app != "" {
 			token.Apps = []api.AppName{api.AppName(app)}
 		}
-		if r := s.Apply(uint64(i+1), state.Entry{At: f.now, Command: state.PutToken{Token: token}}); r.Err != nil {
-			t.Fatal(r.Err)
-		}
+		s.Must(state.PutToken{Token: token})
 		users[name], f.tokens[secret] = user{t, c, secret}, api.Token{Name: name, Role: role, Apps: token.Apps}
 	}
 	users["nobody"] = user{t, c, ""}

@@ -14,11 +14,11 @@ import (
 func TestABuildThatWaitsSaysSo(t *testing.T) {
 	r, s := newRacingStore(t)
 	const reason = "not enough memory on 1 node"
-	r.apply(state.CreateBuild{Build: api.Build{ID: "B1", App: "shop", Options: api.BuildOptions{Promote: true}}})
-	r.apply(state.CreateProcess{Process: api.Process{ID: "p1", App: "shop", Service: "build", Kind: api.KindBuild, Build: "B1"}})
-	r.apply(state.StartBuild{Build: "B1", Process: "p1"})
-	r.apply(state.ApplyPlan{Pending: map[api.ProcessID]string{"p1": reason}})
-	r.apply(state.CreateBuild{Build: api.Build{ID: "B2", App: "shop"}})
+	r.Must(state.CreateBuild{Build: api.Build{ID: "B1", App: "shop", Options: api.BuildOptions{Promote: true}}})
+	r.Must(state.CreateProcess{Process: api.Process{ID: "p1", App: "shop", Service: "build", Kind: api.KindBuild, Build: "B1"}})
+	r.Must(state.StartBuild{Build: "B1", Process: "p1"})
+	r.Must(state.ApplyPlan{Pending: map[api.ProcessID]string{"p1": reason}})
+	r.Must(state.CreateBuild{Build: api.Build{ID: "B2", App: "shop"}})
 
 	found, err := s.GetBuild(t.Context(), &pb.ObjectRequest{App: "shop", Id: "B1"})
 	if err != nil {
@@ -49,7 +49,7 @@ func TestABuildThatWaitsSaysSo(t *testing.T) {
 			if p.Live() || !strings.HasPrefix(p.Reason, "cancelled by ") {
 				t.Fatalf("its process: %+v", p)
 			}
-			r.apply(state.EndBuild{Build: "B1", Failure: "it was stopped"})
+			r.Must(state.EndBuild{Build: "B1", Failure: "it was stopped"})
 		}
 	}
 	if b, _ := r.View().Build("B2"); b.Status != api.BuildFailed {

@@ -146,7 +146,7 @@ func (s *Server) checkBuild(
 		err = s.content.ReadPages(ctx, build)
 	}
 	if err == nil && build.Options.Rehearse {
-		err = releases.CheckRehearsable(v, build.Services)
+		err = releases.CheckRehearsable(build.Services)
 	}
 	if err == nil && build.Options.Promote {
 		err = s.checkPromotable(ctx, v, build)

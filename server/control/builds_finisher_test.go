@@ -29,11 +29,11 @@ func (r *racingStore) addFinishedBuild(app api.AppName, id api.BuildID, manifest
 		}
 		images[name] = api.Image{Digest: "sha256:1"}
 	}
-	r.apply(state.CreateBuild{Build: b})
-	r.apply(state.CreateProcess{Process: api.Process{ID: p, App: app, Service: "build", Kind: api.KindBuild, Build: id}})
-	r.apply(state.StartBuild{Build: id, Process: p})
-	r.apply(state.ApplyPlan{Assign: []api.Assign{{Process: p, Node: "n1"}}})
-	r.apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{p: {State: api.StateExited, Images: images}}))
+	r.Must(state.CreateBuild{Build: b})
+	r.Must(state.CreateProcess{Process: api.Process{ID: p, App: app, Service: "build", Kind: api.KindBuild, Build: id}})
+	r.Must(state.StartBuild{Build: id, Process: p})
+	r.Must(state.ApplyPlan{Assign: []api.Assign{{Process: p, Node: "n1"}}})
+	r.Must(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{p: {State: api.StateExited, Images: images}}))
 }
 
 // runFinisher runs the finisher until builds have ended, and returns the last of them.
@@ -89,7 +89,7 @@ func TestABuildThatIsTooLargeFailsAlone(t *testing.T) {
 		services = append(services, api.ServiceName(fmt.Sprint("s", i)))
 	}
 	r.addFinishedBuild("shop", "B1", tenTimes, services...) // the variable grew while it was built
-	r.apply(state.CreateApp{App: api.App{Name: "other"}})
+	r.Must(state.CreateApp{App: api.App{Name: "other"}})
 	r.addFinishedBuild("other", "B2", "services:\n  web:\n    image: x\n", "web")
 	if b := r.runFinisher(s, "B1", "B2"); b.Status != api.BuildComplete {
 		t.Errorf("the other app's build: %s %q", b.Status, b.Failure)
@@ -116,7 +116,7 @@ func TestBuildsOfAppsDoNotWaitForOneAnother(t *testing.T) {
 	})
 	manifest := "services:\n  web:\n    image: x\n"
 	r.addFinishedBuild("shop", "B1", manifest, "web")
-	r.apply(state.CreateApp{App: api.App{Name: "other"}})
+	r.Must(state.CreateApp{App: api.App{Name: "other"}})
 	r.addFinishedBuild("other", "B2", manifest, "web")
 	if b := r.runFinisher(s, "B2"); b.Status != api.BuildComplete {
 		t.Errorf("the other app's build: %s %q", b.Status, b.Failure)

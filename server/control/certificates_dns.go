@@ -34,9 +34,6 @@ func (s *Server) ListDNSProviders(ctx context.Context, _ *pb.ListDNSProvidersReq
 
 // PutDNSProvider stores a DNS provider. It does not call it; the next request for a wildcard does.
 func (s *Server) PutDNSProvider(ctx context.Context, r *pb.PutDNSProviderRequest) (*api.DNSProvider, error) {
-	if err := s.checkCertificates(); err != nil {
-		return nil, err
-	}
 	variables, err := s.variables(ctx, r)
 	if err != nil {
 		return nil, err

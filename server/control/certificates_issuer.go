@@ -49,9 +49,6 @@ func (s *Server) GetCertificateAuthority(
 func (s *Server) PutCertificateAuthority(
 	ctx context.Context, r *pb.PutCertificateAuthorityRequest,
 ) (*api.CertificateAuthority, error) {
-	if err := s.checkCertificates(); err != nil {
-		return nil, err
-	}
 	a, err := pb.Unmarshal[api.CertificateAuthority](r.GetAuthority())
 	if err != nil {
 		return nil, err

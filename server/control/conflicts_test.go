@@ -90,11 +90,16 @@ func (r *racingStore) onceBefore(typ string, do func()) {
 
 func newRacingStore(t *testing.T, adapt ...func(*control.Config)) (*racingStore, *control.Server) {
 	t.Helper()
+	return racingStoreOn(t, newFixture(t), adapt...)
+}
+
+func racingStoreOn(t *testing.T, f *fixture, adapt ...func(*control.Config)) (*racingStore, *control.Server) {
+	t.Helper()
 	keys, err := keyring.Place{Dir: t.TempDir()}.Create(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &racingStore{fixture: newFixture(t), moved: make(chan struct{})}
+	r := &racingStore{fixture: f, moved: make(chan struct{})}
 	var mint sync.Mutex
 	n := uint64(0)
 	cfg := control.Config{
@@ -164,7 +169,7 @@ func TestAChangeOfOneReleaseOnly(t *testing.T) {
 		release string
 		want    api.Code
 	}{{"v1", api.CodeNotFound}, {"none", ""}, {"none", api.CodeConflict}, {"v1", ""}, {"v1", api.CodeConflict}} {
-		if err := set(s, t.Context(), "A", fmt.Sprint(r.index), step.release); api.CodeOf(err) != step.want {
+		if err := set(s, t.Context(), "A", fmt.Sprint(r.View().Index()), step.release); api.CodeOf(err) != step.want {
 			t.Errorf("if %s is the newest: %v, want %q", step.release, err, step.want)
 		}
 	}
@@ -230,13 +235,13 @@ func TestAPromotionIsJudgedByWhatIsActive(t *testing.T) {
 	r, s := newRacingStore(t)
 	release := func(id api.ReleaseID) {
 		spec := api.ServiceSpec{Name: "web", Image: "x"}
-		r.apply(state.CreateRelease{Release: api.Release{ID: id, App: "shop", Build: "B", Manifest: "services:\n  web:\n    image: x\n", Services: []api.ServiceSpec{spec}}})
+		r.Must(state.CreateRelease{Release: api.Release{ID: id, App: "shop", Build: "B", Manifest: "services:\n  web:\n    image: x\n", Services: []api.ServiceSpec{spec}}})
 	}
 	release("R1")
 	release("R2")
 	r.onceBefore("create_deployment", func() {
-		r.apply(state.CreateDeployment{Deployment: api.Deployment{ID: "D2", App: "shop", Release: "R2"}})
-		r.apply(state.UpdateDeployment{Deployment: api.Deployment{ID: "D2", Status: api.DeploySucceeded}})
+		r.Must(state.CreateDeployment{Deployment: api.Deployment{ID: "D2", App: "shop", Release: "R2"}})
+		r.Must(state.UpdateDeployment{Deployment: api.Deployment{ID: "D2", Status: api.DeploySucceeded}})
 	})
 	_, err := s.Promote(t.Context(), &pb.ObjectRequest{App: "shop", Id: "R1"})
 	if api.CodeOf(err) != api.CodeConflict || !strings.Contains(err.Error(), "older than the active release R2") {

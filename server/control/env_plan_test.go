@@ -40,7 +40,7 @@ func newHistory(t *testing.T) *appModel {
 func (h *appModel) build(t testingT, promote bool) {
 	h.n++
 	id := api.BuildID(fmt.Sprint("B", h.n))
-	h.r.apply(state.CreateBuild{Build: api.Build{
+	h.r.Must(state.CreateBuild{Build: api.Build{
 		ID: id, App: "shop", Manifest: "services:\n  web:\n    image: x\n", Options: api.BuildOptions{Promote: promote},
 		Services: []api.ServiceSpec{{Name: "web", Image: "x"}}, Images: map[api.ServiceName]api.Image{"web": {Digest: "sha256:1"}},
 	}})
@@ -109,7 +109,7 @@ func (h *appModel) env(t testingT, release api.ReleaseID) map[string]string {
 // end ends the deployment in progress, if there is one.
 func (h *appModel) end(status api.DeploymentStatus) {
 	if d, ok := h.r.View().Deployment(h.app().Deployment); ok && !d.Status.Ended() {
-		h.r.apply(state.UpdateDeployment{Deployment: api.Deployment{ID: d.ID, Status: status}})
+		h.r.Must(state.UpdateDeployment{Deployment: api.Deployment{ID: d.ID, Status: status}})
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
-	"slipway/raftstore/state"
 	"slipway/server/control"
 )
 
@@ -19,7 +18,6 @@ func TestNotesNameTheVolumesOfAnImageThatAreNotKept(t *testing.T) {
 			return []string{"/cache", "/data/", "/data/files", "/database", "/var/lib/postgresql"}, nil
 		}
 	})
-	r.apply(state.RaiseFormat{To: state.FormatNewest})
 	r.addBuild("B1", `
 services:
   web:

@@ -72,7 +72,7 @@ func (s *Server) PutLoginRule(ctx context.Context, r *pb.PutLoginRuleRequest) (*
 		rule, err = logins.Rule(rule)
 	}
 	if err == nil {
-		err = checkRole(s.cfg.Store.View(), api.Access{Role: rule.Role, Apps: rule.Apps, Teams: rule.Teams})
+		err = checkRole(api.Access{Role: rule.Role, Apps: rule.Apps, Teams: rule.Teams})
 	}
 	if err == nil {
 		_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "rule", state.PutLoginRule{Rule: rule})

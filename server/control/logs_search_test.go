@@ -7,33 +7,25 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // searched is a rack with three nodes. The app shop has a process on n1, and was created an hour before now.
-func searched(t *testing.T) (s *state.State, apply func(state.Command), now time.Time) {
+func searched(t *testing.T) (s *statetest.Rack, now time.Time) {
 	t.Helper()
-	s, now = state.New(), time.Date(2026, 1, 31, 0, 0, 0, 0, time.UTC)
-	index := uint64(0)
-	apply = func(c state.Command) {
-		t.Helper()
-		index++
-		if res := s.Apply(index, state.Entry{At: now.Add(-time.Hour), Actor: "ann", Command: c}); res.Err != nil {
-			t.Fatal(res.Err)
-		}
-	}
-	apply(state.ConfigureRack{Rack: state.Rack{Name: "test", Domain: "rack.test"}})
-	apply(state.RaiseFormat{To: state.FormatNewest})
+	now = time.Date(2026, 1, 31, 0, 0, 0, 0, time.UTC)
+	s = statetest.NewWith(t, statetest.Options{Now: now.Add(-time.Hour)})
 	for _, id := range []api.NodeID{"n1", "n2", "n3"} {
-		apply(state.RegisterNode{Node: api.Node{ID: id, Name: string(id), BootID: "1", Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
+		s.Must(state.RegisterNode{Node: api.Node{ID: id, Name: string(id), BootID: "1", Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
 	}
-	apply(state.CreateApp{App: api.App{Name: "shop"}})
-	apply(state.CreateProcess{Process: api.Process{ID: "paaaaaaaaaa", App: "shop", Service: "web", Node: "n1", Kind: api.KindRun}})
-	return s, apply, now
+	s.Must(state.CreateApp{App: api.App{Name: "shop"}})
+	s.Must(state.CreateProcess{Process: api.Process{ID: "paaaaaaaaaa", App: "shop", Service: "web", Node: "n1", Kind: api.KindRun}})
+	return s, now
 }
 
 // TestOldLinesAreOnAnyNode: the state forgets processes, so a search in the past asks all nodes, but each only once.
 func TestOldLinesAreOnAnyNode(t *testing.T) {
-	s, apply, now := searched(t)
+	s, now := searched(t)
 	all, one := []api.NodeID{"n1", "n2", "n3"}, []api.NodeID{"n1"}
 	for _, tt := range []struct {
 		query api.LogQuery
@@ -59,7 +51,7 @@ func TestOldLinesAreOnAnyNode(t *testing.T) {
 	if got := f.toOpen(s.View(), now); len(got) != 0 {
 		t.Errorf("opens %v again", got)
 	}
-	apply(state.CreateProcess{Process: api.Process{ID: "pcccccccccc", App: "shop", Service: "web", Node: "n3", Kind: api.KindRun}})
+	s.Must(state.CreateProcess{Process: api.Process{ID: "pcccccccccc", App: "shop", Service: "web", Node: "n3", Kind: api.KindRun}})
 	if got := f.toOpen(s.View(), now); !slices.Equal(got, []api.NodeID{"n3"}) || !f.from("n3").Follow {
 		t.Errorf("opens %v after a process has started on n3", got)
 	}
@@ -67,8 +59,8 @@ func TestOldLinesAreOnAnyNode(t *testing.T) {
 
 // TestAnAppSeesOnlyItsOwnLines: not those of an older app with the same name, and not those of another app's process.
 func TestAnAppSeesOnlyItsOwnLines(t *testing.T) {
-	s, apply, now := searched(t)
-	apply(state.CreateApp{App: api.App{Name: "other"}})
+	s, now := searched(t)
+	s.Must(state.CreateApp{App: api.App{Name: "other"}})
 	shop, _ := s.View().App("shop")
 	other, _ := s.View().App("other")
 	q := api.LogQuery{Process: "pbbbbbbbbbb", Follow: true, After: map[string]api.LogMark{

@@ -97,7 +97,7 @@ func metricsRack(t *testing.T, c *caller) *control.Server {
 	}
 	nodes["server/s2"] = s
 	return control.New(control.Config{
-		Store: f, Callers: c, Agents: nodes, Members: members{}, Scheduler: server.Planner{}, Rand: func() uint64 { return f.index }, Now: func() time.Time { return now },
+		Store: f, Callers: c, Agents: nodes, Members: members{}, Scheduler: server.Planner{}, Rand: func() uint64 { return f.View().Index() }, Now: func() time.Time { return now },
 	})
 }
 
@@ -248,7 +248,7 @@ func TestWhyTellsLoadTargetAndNeed(t *testing.T) {
 			{Query: "vector(2.495e131)", Value: 15}, {Query: "vector(-3)", Value: 15}}},
 	}}, "n1", "n2")
 	s := control.New(control.Config{
-		Store: f, Callers: &caller{name: "ann"}, Agents: metricNodes{}, Scheduler: server.Planner{}, Rand: func() uint64 { return f.index },
+		Store: f, Callers: &caller{name: "ann"}, Agents: metricNodes{}, Scheduler: server.Planner{}, Rand: func() uint64 { return f.View().Index() },
 		Now: func() time.Time { return now }, Loads: func() map[api.ProcessID]api.Load { return loads },
 	})
 	told := func() (texts []string) {

@@ -8,6 +8,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server"
 	"slipway/server/control"
 )
@@ -16,27 +17,20 @@ var now = time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
 
 // fixture is a state that tests write to.
 type fixture struct {
-	t     *testing.T
-	state *state.State
-	index uint64
+	*statetest.Rack
+	t *testing.T
 }
 
-func newFixture(t *testing.T) *fixture {
-	f := &fixture{t: t, state: state.New()}
+func newFixture(t *testing.T) *fixture { return newFixtureWith(t, statetest.Options{}) }
+
+func newFixtureWith(t *testing.T, o statetest.Options) *fixture {
+	o.Now = now
+	f := &fixture{Rack: statetest.NewWith(t, o), t: t}
 	for _, id := range []api.NodeID{"n1", "n2", "n3"} {
-		f.apply(state.RegisterNode{Node: api.Node{ID: id, Name: "host" + string(id[1:]), Capacity: api.Amount{CPU: 8000, Memory: 4 * api.GiB}}})
+		f.Must(state.RegisterNode{Node: api.Node{ID: id, Name: "host" + string(id[1:]), Capacity: api.Amount{CPU: 8000, Memory: 4 * api.GiB}}})
 	}
-	f.index++ // the app is older than its metrics
-	f.state.Apply(f.index, state.Entry{At: now.Add(-time.Hour), Actor: "ann", Command: state.CreateApp{App: api.App{Name: "shop"}}})
+	f.MustAt(now.Add(-time.Hour), state.CreateApp{App: api.App{Name: "shop"}}) // the app is older than its metrics
 	return f
-}
-
-func (f *fixture) apply(cmd state.Command) {
-	f.t.Helper()
-	f.index++
-	if r := f.state.Apply(f.index, state.Entry{At: now, Actor: "ann", Command: cmd}); r.Err != nil || len(r.Dropped) > 0 {
-		f.t.Fatalf("%s: %v %q", cmd.Type(), r.Err, r.Dropped)
-	}
 }
 
 // run puts ready copies of a service on nodes. They took 4 s to become ready.
@@ -47,7 +41,7 @@ func (f *fixture) run(spec api.ServiceSpec, nodes ...api.NodeID) {
 	}
 	spec.Scale.Count = len(nodes)
 	release := api.ReleaseID("R-" + spec.Name)
-	f.apply(state.CreateRelease{Release: api.Release{ID: release, App: "shop", Services: []api.ServiceSpec{spec}}})
+	f.Must(state.CreateRelease{Release: api.Release{ID: release, App: "shop", Services: []api.ServiceSpec{spec}}})
 	g := api.Group{Key: api.ServiceKey{App: "shop", Service: spec.Name}, Release: release, Ask: spec.Scale.Ask}
 	var ready state.SetReady
 	for i, n := range nodes {
@@ -55,15 +49,14 @@ func (f *fixture) run(spec api.ServiceSpec, nodes ...api.NodeID) {
 		g.Copies = append(g.Copies, api.Copy{ID: id, Slot: i + 1, Node: n})
 		ready.Ready = append(ready.Ready, id)
 	}
-	f.apply(state.CreateDeployment{Deployment: api.Deployment{ID: api.DeploymentID("D-" + spec.Name), App: "shop", Release: release}})
-	f.apply(state.SetWant{Key: g.Key, Want: []api.Want{{Release: release, Count: len(nodes)}}})
-	f.apply(state.ApplyPlan{Place: []api.Group{g}})
+	f.Must(state.CreateDeployment{Deployment: api.Deployment{ID: api.DeploymentID("D-" + spec.Name), App: "shop", Release: release}})
+	f.Must(state.SetWant{Key: g.Key, Want: []api.Want{{Release: release, Count: len(nodes)}}})
+	f.Must(state.ApplyPlan{Place: []api.Group{g}})
 	for i, n := range nodes {
 		status := api.ProcessStatus{State: api.StateRunning, Health: api.HealthHealthy, Started: now}
-		f.apply(state.Reporting(n, map[api.ProcessID]api.ProcessStatus{g.Copies[i].ID: status}))
+		f.Must(state.Reporting(n, map[api.ProcessID]api.ProcessStatus{g.Copies[i].ID: status}))
 	}
-	f.index++
-	f.state.Apply(f.index, state.Entry{At: now.Add(4 * time.Second), Command: ready})
+	f.MustAt(now.Add(4*time.Second), ready)
 }
 
 // TestPlanDrain checks what PlanDrain predicts for every kind of process that a node can have.
@@ -92,12 +85,12 @@ func TestPlanDrain(t *testing.T) {
 	logs := pace("logs", 50, 100)
 	logs.Agent = true
 	f.run(logs, "n1", "n2", "n3")
-	f.apply(state.CreateProcess{Process: api.Process{ID: "run1", App: "shop", Service: "web", Release: "R-web", Kind: api.KindRun}})
-	f.apply(state.ApplyPlan{Assign: []api.Assign{{Process: "run1", Node: "n1"}}})
+	f.Must(state.CreateProcess{Process: api.Process{ID: "run1", App: "shop", Service: "web", Release: "R-web", Kind: api.KindRun}})
+	f.Must(state.ApplyPlan{Assign: []api.Assign{{Process: "run1", Node: "n1"}}})
 	f.run(pace("going", 50, 200), "n1")
-	f.apply(state.StopProcess{Process: "going1", Reason: "stopped by ann"})
+	f.Must(state.StopProcess{Process: "going1", Reason: "stopped by ann"})
 
-	q := &control.Inspector{View: f.state.View(), Scheduler: server.Planner{}, Now: now, IDs: api.NewIDs(1)}
+	q := &control.Inspector{View: f.View(), Scheduler: server.Planner{}, Now: now, IDs: api.NewIDs(1)}
 	plan, err := q.PlanDrain("n1")
 	if err != nil {
 		t.Fatal(err)
@@ -112,8 +105,8 @@ func TestPlanDrain(t *testing.T) {
 	}
 	want := []string{
 		"big1 nowhere, downtime false 0s: it keeps running here until another node has room; 1 waiting: not enough memory on 2 nodes (needs 2 GiB, largest free 1.7 GiB); 1 node is draining; lower scale.memory, stop a service, or add a node",
-		"data1 nowhere, downtime false 0s: its volume is on this node, so it keeps running here; volumes move when the upgrade of the rack is finished: slipway rack upgrade --finish; ",
-		"db1 nowhere, downtime false 0s: its volume is on this node, so it keeps running here; volumes move when the upgrade of the rack is finished: slipway rack upgrade --finish; ",
+		"data1 elsewhere, downtime true 14s: its volume moves: it runs during the copy, and stops for the rest; ",
+		"db1 elsewhere, downtime true 14s: its volume moves: it runs during the copy, and stops for the rest; ",
 		"first1 elsewhere, downtime false 0s: ; ",
 		"going1 nowhere, downtime false 0s: it is already stopping; ",
 		"last1 elsewhere, downtime true 14s: deployment.minimum allows it to stop before its replacement starts, and there is no other copy; ",
@@ -127,7 +120,7 @@ func TestPlanDrain(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", lines(got), lines(want))
 	}
-	if n, _ := f.state.View().Node("n1"); n.Draining {
+	if n, _ := f.View().Node("n1"); n.Draining {
 		t.Error("the question drains the node")
 	}
 }

@@ -19,17 +19,8 @@ import (
 	"slipway/server/control"
 )
 
-// Propose implements control.Store.
-func (f *fixture) Propose(_ context.Context, e state.Entry) (state.Result, error) {
-	f.index++
-	return f.state.Apply(f.index, e), nil
-}
-
-// View implements control.Store.
-func (f *fixture) View() *state.View { return f.state.View() }
-
 // Linearizable implements control.Store.
-func (f *fixture) Linearizable(context.Context) (*state.View, error) { return f.state.View(), nil }
+func (f *fixture) Linearizable(context.Context) (*state.View, error) { return f.View(), nil }
 
 // Next implements control.Store.
 func (f *fixture) Next(ctx context.Context, _ uint64) (*state.View, error) {
@@ -41,7 +32,7 @@ func (f *fixture) Next(ctx context.Context, _ uint64) (*state.View, error) {
 func (f *fixture) Subscribe(context.Context) (*state.View, <-chan raftstore.Update) {
 	none := make(chan raftstore.Update)
 	close(none)
-	return f.state.View(), none
+	return f.View(), none
 }
 
 // caller is the user who makes the calls.
@@ -69,7 +60,7 @@ func (c *caller) NewToken() (string, []byte) {
 
 func (f *fixture) server(c *caller) *control.Server {
 	return control.New(control.Config{
-		Store: f, Callers: c, Scheduler: server.Planner{}, Rand: func() uint64 { return f.index }, Now: func() time.Time { return now },
+		Store: f, Callers: c, Scheduler: server.Planner{}, Rand: func() uint64 { return f.View().Index() }, Now: func() time.Time { return now },
 	})
 }
 
@@ -105,7 +96,7 @@ func TestATokenIsMadeOnce(t *testing.T) {
 	if err := s.DeleteToken(ctx, &pb.TokenRequest{Token: "ci", RequestId: "q3"}); api.CodeOf(err) != api.CodeNotFound {
 		t.Errorf("a token was deleted twice: %v", err)
 	}
-	f.apply(state.PutToken{Token: state.Token{ID: "j", Name: "join-agent", Role: "join-agent", Hash: []byte("j")}})
+	f.Must(state.PutToken{Token: state.Token{ID: "j", Name: "join-agent", Role: "join-agent", Hash: []byte("j")}})
 	if err := s.DeleteToken(ctx, &pb.TokenRequest{Token: "join-agent"}); api.CodeOf(err) != api.CodeConflict {
 		t.Errorf("a token of machines was deleted: %v", err)
 	}
@@ -115,8 +106,8 @@ func TestATokenIsMadeOnce(t *testing.T) {
 func TestABriefJoinTokenLeavesTheLastingOne(t *testing.T) {
 	f := newFixture(t)
 	s, ctx := f.server(&caller{name: "ann", admin: true}), t.Context()
-	f.apply(state.PutAuthority{Authority: state.Authority{Fingerprint: "f1", Cert: []byte("c"), Key: []byte("k"), Active: true}})
-	f.apply(state.PutToken{Token: state.Token{ID: "join-agent", Name: "join-agent", Role: "join-agent", Hash: []byte("j")}})
+	f.Must(state.PutAuthority{Authority: state.Authority{Fingerprint: "f1", Cert: []byte("c"), Key: []byte("k"), Active: true}})
+	f.Must(state.PutToken{Token: state.Token{ID: "join-agent", Name: "join-agent", Role: "join-agent", Hash: []byte("j")}})
 	reply, err := s.CreateToken(ctx, &pb.CreateTokenRequest{Name: "join-n4", Role: "join-agent", ExpiresSeconds: 1800})
 	if stored, ok := f.View().TokenByHash([]byte("hash1")); err != nil || reply.Secret != "slipj_secret1_f1" || !ok || stored.Pins != "f1" {
 		t.Fatalf("%v, stored %+v: %v", reply, stored, err)
@@ -191,7 +182,7 @@ func TestARepeatedDeletionIsTheFirst(t *testing.T) {
 			t.Errorf("deletion %s ends with %v, want %q", id, err, want)
 		}
 		if id == "q1" && len(slices.Collect(f.View().Apps())) > 0 {
-			f.apply(state.Reap{Apps: []api.AppName{"shop"}})
+			f.Must(state.Reap{Apps: []api.AppName{"shop"}})
 		}
 	}
 }
@@ -201,7 +192,7 @@ func TestARepeatedDeletionIsTheFirst(t *testing.T) {
 func TestNodesByName(t *testing.T) {
 	f := newFixture(t)
 	s, ctx := f.server(&caller{name: "ann"}), t.Context()
-	f.apply(state.RegisterNode{Node: api.Node{ID: "n4", Name: "host3", Capacity: api.Amount{CPU: 1, Memory: 1}}})
+	f.Must(state.RegisterNode{Node: api.Node{ID: "n4", Name: "host3", Capacity: api.Amount{CPU: 1, Memory: 1}}})
 	for ref, want := range map[string]api.Code{"n3": "", "host2": "", "host3": api.CodeConflict, "host9": api.CodeNotFound, "": api.CodeInvalid} {
 		if _, err := s.GetNode(ctx, &pb.NodeRequest{Node: ref}); api.CodeOf(err) != want {
 			t.Errorf("node %q: %v, want %q", ref, err, want)
@@ -221,7 +212,7 @@ func TestNodesByName(t *testing.T) {
 	if err := s.RemoveNode(ctx, &pb.NodeRequest{Node: "n1", RequestId: "q1"}); api.CodeOf(err) != api.CodeConflict {
 		t.Errorf("a node that runs something was removed: %v", err)
 	}
-	f.apply(state.UpdateNode{Node: "n4", Label: map[string]string{"zone": "a"}})
+	f.Must(state.UpdateNode{Node: "n4", Label: map[string]string{"zone": "a"}})
 	for range 2 { // a repeated call changes nothing
 		if err := s.RemoveNode(ctx, &pb.NodeRequest{Node: "n4", RequestId: "q2"}); err != nil {
 			t.Error(err)
@@ -252,8 +243,9 @@ func TestForgottenEventsAreSaid(t *testing.T) {
 	f := newFixture(t)
 	events := f.View().Events()
 	first := events[len(events)-1].Index
-	for i := range state.EventsKept + 1 {
-		f.apply(state.LockApp{App: "shop", Locked: i%2 == 0})
+	// Locks and unlocks are two series, and each keeps EventsKept events.
+	for i := range 2*state.EventsKept + 1 {
+		f.Must(state.LockApp{App: "shop", Locked: i%2 == 0})
 	}
 	last := f.View().Events()
 	for after, want := range map[uint64]string{first: api.EventsLost, last[len(last)-2].Index: last[len(last)-1].Type} {
@@ -272,12 +264,12 @@ func TestEventsOfThePast(t *testing.T) {
 	if _, err := admin.CreateToken(ctx, &pb.CreateTokenRequest{Name: "ci", Role: "viewer"}); err != nil {
 		t.Fatal(err)
 	}
-	f.apply(state.CreateApp{App: api.App{Name: "other"}})
+	f.Must(state.CreateApp{App: api.App{Name: "other"}})
 	events := f.View().Events()
 	if e := events[len(events)-2]; e.Type != "token.created" || e.Reason != "for the fair" || e.Actor != "ann" {
 		t.Errorf("the event is %+v", e)
 	}
-	joined := []string{"node.joined", "node.joined", "node.joined"}
+	joined := []string{"rack.created", "rack.format", "node.joined", "node.joined", "node.joined"}
 	for what, c := range map[string]struct {
 		who  caller
 		r    *pb.EventsRequest

@@ -56,7 +56,7 @@ func (s *Server) Parts() Parts {
 // connect creates the components that calls use.
 func (s *Server) connect() {
 	c := s.cfg
-	s.secrets = secrets.New(c.Keyring).WithFormat(func() uint32 { return c.Store.View().Format() })
+	s.secrets = secrets.New(c.Keyring)
 	s.issuers = logins.NewIssuers(c.Now)
 	s.releases = releases.New(releases.Config{
 		Store: c.Store, Secrets: s.secrets, Now: c.Now, Log: c.Log,

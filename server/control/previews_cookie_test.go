@@ -8,6 +8,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // TestOneLoginCoversAPreview follows the redirects as a browser does. Afterwards each of the preview's addresses gets
@@ -24,16 +25,11 @@ func TestOneLoginCoversAPreview(t *testing.T) {
 	deployment := api.Deployment{ID: "D1", App: release.App, Release: release.ID}
 	ended := deployment
 	ended.Status, ended.Receipt = api.DeploySucceeded, &api.Receipt{Verified: true}
-	s := state.New()
-	for i, cmd := range []state.Command{
-		state.RaiseFormat{To: state.FormatV05}, state.ConfigureRack{Rack: state.Rack{Domain: "rack.test", HTTPSPort: 443}},
+	s := statetest.NewWith(t, statetest.Options{Settings: state.Rack{Domain: "rack.test", HTTPSPort: 443}})
+	s.Must(
 		state.CreateApp{App: api.App{Name: release.App}}, state.CreateRelease{Release: release},
 		state.CreateDeployment{Deployment: deployment}, state.UpdateDeployment{Deployment: ended}, routes,
-	} {
-		if res := s.Apply(uint64(i+1), state.Entry{Command: cmd}); res.Err != nil {
-			t.Fatal(res.Err)
-		}
-	}
+	)
 	v := s.View()
 	a, _ := v.App(release.App)
 	for _, first := range append([]string{"api.shop-pr-1.rack.test"}, own...) {

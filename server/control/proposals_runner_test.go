@@ -36,12 +36,12 @@ func TestAProposalThatIsTriedAgainSaysWhyAndHoldsUpNoOther(t *testing.T) {
 		disk := &fullFor{proposal: "P1"}
 		r, s := newRacingStore(t, func(cfg *control.Config) { disk.Store, cfg.Store = cfg.Store, disk })
 		r.run(api.ServiceSpec{Name: "web"}, "n1")
-		r.apply(state.UpdateDeployment{Deployment: api.Deployment{ID: "D-web", Status: api.DeploySucceeded}})
+		r.Must(state.UpdateDeployment{Deployment: api.Deployment{ID: "D-web", Status: api.DeploySucceeded}})
 		shop, _ := r.View().App("shop")
 		for _, id := range []api.ProposalID{"P1", "P2"} {
 			p := state.Proposal{Proposal: api.Proposal{ID: id, App: "shop", Change: api.ProposedChange{Kind: api.ProposeRestart}}}
 			p.Basis = r.View().Basis(shop, &p.Change)
-			r.apply(state.CreateProposal{Proposal: p})
+			r.Must(state.CreateProposal{Proposal: p})
 		}
 		go s.Parts().Proposals.Run(t.Context())
 		later := func(id string) api.Proposal {

@@ -94,7 +94,7 @@ func (s *Server) promote(
 		return nil, false, err
 	}
 	if asked.Rehearsal != nil {
-		if err := releases.CheckRehearsable(v, release.Services); err != nil {
+		if err := releases.CheckRehearsable(release.Services); err != nil {
 			return nil, false, err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"slipway/api"
 	"slipway/e2e/virtual"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // TestOlderReleasesLearnTheirDefaults: after an upgrade, their default sizes count by measured use too, and no process
@@ -16,13 +17,12 @@ func TestOlderReleasesLearnTheirDefaults(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		const text = "services:\n  web:\n    image: app\n"
 		images := map[api.ServiceName]api.Image{"web": {Digest: "sha256:1"}}
-		r, s := newRacingStore(t)
-		r.apply(state.RaiseFormat{To: state.FormatV05 - 1})
+		r, s := racingStoreOn(t, newFixtureWith(t, statetest.Options{PreviousFormat: true}))
 		r.addBuild("B1", text+"    scale: {memory: 300}\n", images)
 		r.addBuild("B2", text+"    scale: {memory: 512}\n", images)
 		r.addBuild("B3", text, images)
 		sized, kept, active := r.release(s, "B1", "A", "1"), r.release(s, "B2", "A", "2"), r.release(s, "B3", "A", "3")
-		r.apply(state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: active}})
+		r.Must(state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: active}})
 		check := func(want map[api.ReleaseID]api.Defaults) {
 			t.Helper()
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -40,7 +40,7 @@ func TestOlderReleasesLearnTheirDefaults(t *testing.T) {
 			}
 		}
 		check(map[api.ReleaseID]api.Defaults{active: api.DefaultsUnknown})
-		r.apply(state.RaiseFormat{To: state.FormatV05})
+		r.FinishUpgrade()
 		check(map[api.ReleaseID]api.Defaults{active: api.DefaultsBoth, sized: api.DefaultsCPU})
 
 		same, written := r.release(s, "B3", "A", "4"), r.release(s, "B2", "A", "5")

@@ -15,8 +15,8 @@ import (
 // addBuild stores a complete build of a manifest with the given images.
 func (f *fixture) addBuild(id api.BuildID, text string, images map[api.ServiceName]api.Image) {
 	f.t.Helper()
-	f.apply(state.CreateBuild{Build: api.Build{ID: id, App: "shop", Manifest: text}})
-	f.apply(state.EndBuild{Build: id, Images: images, Release: &api.Release{ID: api.ReleaseID("of" + id), App: "shop", Build: id, Manifest: text}})
+	f.Must(state.CreateBuild{Build: api.Build{ID: id, App: "shop", Manifest: text}})
+	f.Must(state.EndBuild{Build: id, Images: images, Release: &api.Release{ID: api.ReleaseID("of" + id), App: "shop", Build: id, Manifest: text}})
 }
 
 // TestWhatAReleaseChanges: two releases are the same for a service if its processes would be the same. Then a
@@ -48,12 +48,6 @@ configs:
 		return map[api.ServiceName]api.Image{"db": {Digest: "sha256:" + db}, "web": {Digest: "sha256:" + web}, "tagged": {Digest: "sha256:" + web}, "files": {Digest: "sha256:" + web}}
 	}
 	r, s := newRacingStore(t)
-	r.addBuild("B0", fmt.Sprintf(services, "a.test", 1), images("1", "1"))
-	if a, b := r.release(s, "B0", "A", "0"), r.release(s, "B0", "A", "1"); r.View().SameProcesses(a, b, "db") {
-		t.Error("releases that older servers read can tell what they change")
-	}
-
-	r.apply(state.RaiseFormat{To: state.FormatNewest})
 	r.addBuild("B1", fmt.Sprintf(services, "a.test", 1), images("1", "1"))
 	r.addBuild("B2", fmt.Sprintf(services, "a.test", 1), images("1", "2"))
 	r.addBuild("B3", fmt.Sprintf(services, "b.test", 3), images("1", "1"))
@@ -112,21 +106,20 @@ func (r *racingStore) release(s *control.Server, build, name, value string) api.
 // started it.
 func TestAKeptProcessSaysSo(t *testing.T) {
 	f := newFixture(t)
-	f.apply(state.RaiseFormat{To: state.FormatNewest})
 	spec := api.ServiceSpec{Name: "db", Scale: api.Scale{Count: 1}}
 	for _, id := range []api.ReleaseID{"R1", "R2"} {
-		f.apply(state.CreateRelease{Release: api.Release{
+		f.Must(state.CreateRelease{Release: api.Release{
 			ID: id, App: "shop", Services: []api.ServiceSpec{spec}, ServiceDigests: map[api.ServiceName]string{"db": "same"},
 		}})
 		d := api.Deployment{ID: "D" + api.DeploymentID(id), App: "shop", Release: id}
-		f.apply(state.CreateDeployment{Deployment: d})
+		f.Must(state.CreateDeployment{Deployment: d})
 		if id == "R1" {
 			key := api.ServiceKey{App: "shop", Service: "db"}
-			f.apply(state.SetWant{Key: key, Want: []api.Want{{Release: id, Count: 1}}})
-			f.apply(state.ApplyPlan{Place: []api.Group{{Key: key, Release: id, Copies: []api.Copy{{ID: "p1", Slot: 1, Node: "n1"}}}}})
+			f.Must(state.SetWant{Key: key, Want: []api.Want{{Release: id, Count: 1}}})
+			f.Must(state.ApplyPlan{Place: []api.Group{{Key: key, Release: id, Copies: []api.Copy{{ID: "p1", Slot: 1, Node: "n1"}}}}})
 		}
 		d.Status = api.DeploySucceeded
-		f.apply(state.UpdateDeployment{Deployment: d})
+		f.Must(state.UpdateDeployment{Deployment: d})
 	}
 	s := f.server(&caller{name: "ann"})
 	for _, release := range []string{"", "R1", "R2"} {

@@ -18,7 +18,7 @@ func TestADeployTellsWhatTheRackLeavesOut(t *testing.T) {
 	text := "resources:\n  database:\n    type: postgres\nservices:\n  web:\n    image: x\n    resources: [database]\n    keda: {}\n" +
 		"    scale: {count: 1-2, targets: {queries: [{query: \"sum(jobs\", value: 1}]}}\n" +
 		"timers:\n  clean:\n    schedule: \"0 3 * * *\"\n    command: x\n    service: web\n"
-	r.apply(state.CreateRelease{Release: api.Release{
+	r.Must(state.CreateRelease{Release: api.Release{
 		ID: "R1", App: "shop", Build: "B", Manifest: text, Services: []api.ServiceSpec{{Name: "web", Image: "x"}},
 	}})
 	want := []string{
@@ -39,8 +39,8 @@ func TestADeployTellsWhatTheRackLeavesOut(t *testing.T) {
 		t.Errorf("a service that would look for its database in vain is deployed: %v", err)
 	}
 	// If a release already runs without a URL, it can be deployed again: its service evidently does not need the resource.
-	r.apply(state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}})
-	r.apply(state.UpdateDeployment{Deployment: api.Deployment{ID: "D1", Status: api.DeploySucceeded}})
+	r.Must(state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}})
+	r.Must(state.UpdateDeployment{Deployment: api.Deployment{ID: "D1", Status: api.DeploySucceeded}})
 	if _, err := s.Promote(t.Context(), &pb.ObjectRequest{App: "shop"}); err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +57,7 @@ func TestADeployTellsWhatTheRackLeavesOut(t *testing.T) {
 		t.Fatal(err)
 	}
 	info, err = s.GetRelease(t.Context(), &pb.ObjectRequest{App: "shop"})
-	if err != nil || !slices.Equal(info.Notes, want[2:]) {
+	if err != nil || !slices.Equal(info.Notes, want[2:4]) { // the new release also has the timer
 		t.Errorf("with a URL the notes are %q, %v", info.Notes, err)
 	}
 	// In Convox v3, every service gets all variables. So a note lists those that no service gets here.
@@ -72,12 +72,12 @@ func TestADeployTellsWhatTheRackLeavesOut(t *testing.T) {
 	}
 }
 
-// TestAReleaseOfBeforeSaysWhatItLacks: until an upgrade is finished, processes start without the features that nodes of
-// the older version do not have. The notes of a release from this time say so, even when the upgrade is finished.
+// TestAReleaseOfBeforeSaysWhatItLacks: a release that an older version has created lacks the features that this version
+// did not have. Its notes say so, and the next release has them.
 func TestAReleaseOfBeforeSaysWhatItLacks(t *testing.T) {
 	r, s := newRacingStore(t)
 	images := map[api.ServiceName]api.Image{"web": {Digest: "sha256:1"}}
-	r.addBuild("B1", `
+	const text = `
 services:
   web:
     image: x
@@ -85,7 +85,8 @@ services:
     initContainer: {command: x}
     lifecycle: {preStop: x}
     volumeOptions: [{emptyDir: {id: a, mountPath: /a}}]
-`, images)
+`
+	r.addBuild("B1", text, images)
 	lacking := func(id api.ReleaseID) bool {
 		t.Helper()
 		info, err := s.GetRelease(t.Context(), &pb.ObjectRequest{App: "shop", Id: string(id)})
@@ -96,14 +97,13 @@ services:
 			return strings.HasPrefix(n, "service web starts without configs and secrets as files, some of its volumeOptions, lifecycle, initContainer, which ")
 		})
 	}
-	before := r.release(s, "B1", "TOKEN", "1")
-	if spec, _ := r.View().Spec(before, "web"); spec == nil || len(spec.Files)+len(spec.Mounts)+len(spec.Moments) > 0 || spec.InitContainer != nil {
-		t.Errorf("before the upgrade the service is %+v", spec)
-	}
+	const before = "ROLD"
+	r.Must(state.CreateRelease{Release: api.Release{
+		ID: before, App: "shop", Build: "B1", Manifest: text, Services: []api.ServiceSpec{{Name: "web"}},
+	}})
 	if !lacking(before) {
 		t.Error("a release of before does not say what it lacks")
 	}
-	r.apply(state.RaiseFormat{To: state.FormatNewest})
 	after := r.release(s, "B1", "TOKEN", "2")
 	if spec, _ := r.View().Spec(after, "web"); spec == nil || len(spec.Files) != 1 || len(spec.Mounts) != 1 || len(spec.Moments) != 1 || spec.InitContainer == nil {
 		t.Errorf("after the upgrade the service is %+v", spec)
@@ -130,12 +130,12 @@ func TestASlipOfThePenRefusesNewBuilds(t *testing.T) {
 	refused("services: {web: {image: app, volume: [/data]}}", `did you mean "volumes"`)
 	refused("services: {web: {image: app, ownedBy: finance}}", "")
 
-	r.apply(state.CreateBuild{Build: api.Build{ID: "B", App: "shop", Manifest: text}})
-	r.apply(state.EndBuild{Build: "B", Release: &api.Release{
+	r.Must(state.CreateBuild{Build: api.Build{ID: "B", App: "shop", Manifest: text}})
+	r.Must(state.EndBuild{Build: "B", Release: &api.Release{
 		ID: "R1", App: "shop", Build: "B", Manifest: text, Services: []api.ServiceSpec{{Name: "web", Image: "app"}},
 	}})
-	r.apply(state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}})
-	r.apply(state.UpdateDeployment{Deployment: api.Deployment{ID: "D1", Status: api.DeploySucceeded}})
+	r.Must(state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}})
+	r.Must(state.UpdateDeployment{Deployment: api.Deployment{ID: "D1", Status: api.DeploySucceeded}})
 	if err := set(s, t.Context(), "A", "1", ""); err != nil {
 		t.Errorf("an app that runs with it: %v", err)
 	}

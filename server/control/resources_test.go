@@ -25,13 +25,12 @@ func resources(t *testing.T, s *control.Server) []api.ResourceInfo {
 // other. For the same reason it cannot change to a version that does not read its data.
 func TestADatabaseKeepsItsPassword(t *testing.T) {
 	r, s := newRacingStore(t)
-	r.apply(state.RaiseFormat{To: 3})
 	with := strings.ReplaceAll(withDatabase, "VERSION", "16")
-	r.apply(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Build: "B", Manifest: with}})
+	r.Must(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Build: "B", Manifest: with}})
 	deploy := func(id api.DeploymentID) {
-		for newest := range r.state.View().Releases("shop") {
-			r.apply(state.CreateDeployment{Deployment: api.Deployment{ID: id, App: "shop", Release: newest.ID}})
-			r.apply(state.UpdateDeployment{Deployment: api.Deployment{ID: id, Status: api.DeploySucceeded}})
+		for newest := range r.View().Releases("shop") {
+			r.Must(state.CreateDeployment{Deployment: api.Deployment{ID: id, App: "shop", Release: newest.ID}})
+			r.Must(state.UpdateDeployment{Deployment: api.Deployment{ID: id, Status: api.DeploySucceeded}})
 			return
 		}
 	}
@@ -51,12 +50,12 @@ func TestADatabaseKeepsItsPassword(t *testing.T) {
 		url = all[0].URL
 	}
 	key, active := api.ServiceKey{App: "shop", Service: "resource-database"}, api.ReleaseID("")
-	if a, ok := r.state.View().App("shop"); ok {
+	if a, ok := r.View().App("shop"); ok {
 		active = a.Release
 	}
-	r.apply(state.SetWant{Key: key, Want: []api.Want{{Release: active, Count: 1}}})
-	r.apply(state.ApplyPlan{Place: []api.Group{{Key: key, Release: active, Copies: []api.Copy{{ID: "pdata", Slot: 1, Node: "n1"}}}}})
-	r.apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"pdata": {State: api.StateRunning, Started: now}}))
+	r.Must(state.SetWant{Key: key, Want: []api.Want{{Release: active, Count: 1}}})
+	r.Must(state.ApplyPlan{Place: []api.Group{{Key: key, Release: active, Copies: []api.Copy{{ID: "pdata", Slot: 1, Node: "n1"}}}}})
+	r.Must(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"pdata": {State: api.StateRunning, Started: now}}))
 	_, err := s.CreateBuild(t.Context(), &pb.CreateBuildRequest{
 		App: "shop", Manifest: strings.ReplaceAll(withDatabase, "VERSION", "17"), Options: []byte(`{"promote":true}`),
 	})
@@ -69,7 +68,6 @@ func TestADatabaseKeepsItsPassword(t *testing.T) {
 // password stays the same too.
 func TestAResourceKeepsItsPasswordWhenItsDashesChange(t *testing.T) {
 	r, s := newRacingStore(t)
-	r.apply(state.RaiseFormat{To: 3})
 	url := ""
 	for _, name := range []string{"my_db", "my-db"} {
 		build := api.BuildID("B-" + name)
@@ -77,10 +75,10 @@ func TestAResourceKeepsItsPasswordWhenItsDashesChange(t *testing.T) {
 		if b := r.runFinisher(s, build); b.Status != api.BuildComplete {
 			t.Fatal(b.Failure)
 		}
-		for newest := range r.state.View().Releases("shop") {
+		for newest := range r.View().Releases("shop") {
 			id := api.DeploymentID("D-" + name)
-			r.apply(state.CreateDeployment{Deployment: api.Deployment{ID: id, App: "shop", Release: newest.ID}})
-			r.apply(state.UpdateDeployment{Deployment: api.Deployment{ID: id, Status: api.DeploySucceeded}})
+			r.Must(state.CreateDeployment{Deployment: api.Deployment{ID: id, App: "shop", Release: newest.ID}})
+			r.Must(state.UpdateDeployment{Deployment: api.Deployment{ID: id, Status: api.DeploySucceeded}})
 			break
 		}
 		all := resources(t, s)

@@ -15,9 +15,8 @@ import (
 // Nor do the queries of its manifest.
 func TestMetricsOfAnEarlierApp(t *testing.T) {
 	f := newFixture(t)
-	f.apply(state.CreateApp{App: api.App{Name: "reports"}})
-	f.apply(state.RaiseFormat{To: state.FormatNewest})
-	f.apply(state.PutToken{Token: state.Token{ID: "next", Name: "next", Role: api.RoleViewer, Apps: []api.AppName{"reports"}, Hash: []byte("x")}})
+	f.Must(state.CreateApp{App: api.App{Name: "reports"}})
+	f.Must(state.PutToken{Token: state.Token{ID: "next", Name: "next", Role: api.RoleViewer, Apps: []api.AppName{"reports"}, Hash: []byte("x")}})
 	store, err := history.Open(t.TempDir(), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
@@ -36,8 +35,8 @@ func TestMetricsOfAnEarlierApp(t *testing.T) {
 		return control.New(control.Config{Store: f, Callers: c, Agents: metricNodes{"n1": store}, Now: func() time.Time { return later }})
 	}
 	const sum = `sum(sum_over_time(orders[1h]))`
-	f.apply(state.SetNodeStatus{Node: "n2", Status: api.NodeDown})
-	f.apply(state.SetNodeStatus{Node: "n3", Status: api.NodeDown})
+	f.Must(state.SetNodeStatus{Node: "n2", Status: api.NodeDown})
+	f.Must(state.SetNodeStatus{Node: "n3", Status: api.NodeDown})
 	for _, c := range []struct {
 		who    caller
 		sum    float64

@@ -33,7 +33,7 @@ func TestDroppedSeriesWarn(t *testing.T) {
 	}
 	f := newFixture(t)
 	s := control.New(control.Config{Store: f, Callers: &caller{}, Agents: metricNodes{}, Members: members{}, History: store.Read,
-		Scheduler: server.Planner{}, Rand: func() uint64 { return f.index }, Now: func() time.Time { return now }})
+		Scheduler: server.Planner{}, Rand: func() uint64 { return f.View().Index() }, Now: func() time.Time { return now }})
 	for _, c := range []struct {
 		query  string
 		series int

@@ -14,6 +14,7 @@ import (
 	"slipway/api/pb"
 	"slipway/internal/history"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/control"
 )
 
@@ -26,9 +27,10 @@ type server struct {
 	grpc.ClientConnInterface
 
 	control *control.Server
+	view    *state.View
 }
 
-func (server) View() *state.View                                    { return state.New().View() }
+func (s server) View() *state.View                                  { return s.view }
 func (server) Visible(context.Context, api.AppName) bool            { return true }
 func (server) Pass(context.Context) (token, pass string, link bool) { return "", "", false }
 
@@ -54,7 +56,7 @@ func recorded(t *testing.T, at func(i int) map[string]float64) *client.Client {
 			t.Fatal(err)
 		}
 	}
-	s := server{}
+	s := server{view: statetest.New(t).View()}
 	s.control = control.New(control.Config{Store: s, Callers: s, History: store.Read, Now: func() time.Time { return noon }})
 	return client.New(s)
 }

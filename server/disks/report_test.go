@@ -6,19 +6,16 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 func TestAServerAndANodeAreMergedOnlyOnOneFileSystem(t *testing.T) {
-	s := state.New()
-	for i, cmd := range []state.Command{
+	s := statetest.New(t)
+	s.Must(
 		state.PutServer{Server: api.Server{ID: "s", Name: "s", Addr: "10.0.0.12:1", Raft: "r", Formats: state.Formats()}},
 		state.RegisterNode{Node: api.Node{ID: "n1", Name: "n1", Addr: "10.0.0.1", Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}},
 		state.RegisterNode{Node: api.Node{ID: "n2", Name: "n2", Addr: "10.0.0.12", Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}},
-	} {
-		if err := s.Apply(uint64(i+1), state.Entry{Command: cmd}).Err; err != nil {
-			t.Fatal(err)
-		}
-	}
+	)
 	usage := func(id string, kind api.DiskKind) api.DiskUsage {
 		return api.DiskUsage{ID: id, Size: 100, Free: 30, Uses: []api.DiskUse{
 			{Kind: kind, Size: 20}, {Kind: api.DiskOther, Size: 50},

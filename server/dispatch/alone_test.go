@@ -6,24 +6,18 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // TestTheOnlyCopyOnAVolumeIsASingletonForItsNode: so the node lets it wait for a predecessor that the servers have given
 // up. With two copies it is none, or the second would wait for ever; also if their own release has only one.
 func TestTheOnlyCopyOnAVolumeIsASingletonForItsNode(t *testing.T) {
-	s, index, cache := state.New(), uint64(0), new(assignmentCache)
-	apply := func(c state.Command) {
-		t.Helper()
-		index++
-		if r := s.Apply(index, state.Entry{Command: c}); r.Err != nil {
-			t.Fatalf("%s: %v", c.Type(), r.Err)
-		}
-	}
+	s, cache := statetest.New(t), new(assignmentCache)
 	deploy := func(id api.ReleaseID, count int, overlap bool) {
 		spec := api.ServiceSpec{Name: "web", Volumes: []api.Volume{{Name: "data", Path: "/data"}}, Overlap: overlap,
 			Scale: api.Scale{Count: count}}
-		apply(state.CreateRelease{Release: api.Release{ID: id, App: "shop", Build: "B1", Services: []api.ServiceSpec{spec}}})
-		apply(state.CreateDeployment{Deployment: api.Deployment{ID: api.DeploymentID("D" + id), App: "shop", Release: id}})
+		s.Must(state.CreateRelease{Release: api.Release{ID: id, App: "shop", Build: "B1", Services: []api.ServiceSpec{spec}}})
+		s.Must(state.CreateDeployment{Deployment: api.Deployment{ID: api.DeploymentID("D" + id), App: "shop", Release: id}})
 	}
 	expect := func(when string, want bool) {
 		t.Helper()
@@ -37,14 +31,14 @@ func TestTheOnlyCopyOnAVolumeIsASingletonForItsNode(t *testing.T) {
 		}
 	}
 	key, two := api.ServiceKey{App: "shop", Service: "web"}, 2
-	apply(state.CreateApp{App: api.App{Name: "shop"}})
-	apply(state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}})
+	s.Must(state.CreateApp{App: api.App{Name: "shop"}})
+	s.Must(state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}})
 	deploy("R1", 1, false)
-	apply(state.SetWant{Key: key, Want: []api.Want{{Release: "R1", Count: 1}}})
+	s.Must(state.SetWant{Key: key, Want: []api.Want{{Release: "R1", Count: 1}}})
 	expect("one copy", true)
-	apply(state.SetScale{Key: key, Override: &api.ScaleOverride{Count: &two}})
+	s.Must(state.SetScale{Key: key, Override: &api.ScaleOverride{Count: &two}})
 	expect("scaled to two", false)
-	apply(state.SetScale{Key: key})
+	s.Must(state.SetScale{Key: key})
 	expect("scaled back", true)
 	deploy("R2", 2, false)
 	expect("a later release with two", false)

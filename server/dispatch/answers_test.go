@@ -75,6 +75,7 @@ func cut(t *testing.T, conn *net.TCPConn) {
 // TestAMachineAnswersForItsAgent: while an agent says nothing, its machine still answers. When it does not, the leader
 // sends it a message.
 func TestAMachineAnswersForItsAgent(t *testing.T) {
+	need.Time(t)
 	conn, agent := connect(t)
 	ctx := peer.NewContext(t.Context(), &peer.Peer{AuthInfo: caller{conn: conn}})
 	stream := &heardStream{heard: make(chan *pb.ServerMessage, 1)}

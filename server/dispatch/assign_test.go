@@ -12,6 +12,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 func TestHostPortVariables(t *testing.T) {
@@ -83,13 +84,13 @@ func (plain) Registry(r *state.Registry) (api.RegistryLogin, error) {
 
 // TestBuildsGetTheLogins: a build may pull from every registry that the rack has a login for.
 func TestBuildsGetTheLogins(t *testing.T) {
-	s := state.New()
-	s.ApplyAll(1, []state.Entry{
-		{Command: state.CreateApp{App: api.App{Name: "shop"}}},
-		{Command: state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}}},
-		{Command: state.PutRegistry{Registry: state.Registry{Server: "b.test", Username: "bob", Sealed: []byte("two")}}},
-		{Command: state.PutRegistry{Registry: state.Registry{Server: "a.test", Username: "ann", Sealed: []byte("one")}}},
-	})
+	s := statetest.New(t)
+	s.Must(
+		state.CreateApp{App: api.App{Name: "shop"}},
+		state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}},
+		state.PutRegistry{Registry: state.Registry{Server: "b.test", Username: "bob", Sealed: []byte("two")}},
+		state.PutRegistry{Registry: state.Registry{Server: "a.test", Username: "ann", Sealed: []byte("one")}},
+	)
 	a, err := assignment(s.View(), &api.Process{Kind: api.KindBuild, App: "shop", Build: "B1"}, plain{})
 	want := []api.RegistryLogin{{Server: "a.test", Username: "ann", Password: "one"}, {Server: "b.test", Username: "bob", Password: "two"}}
 	if err != nil || a.Build == nil || !slices.Equal(a.Build.Registries, want) {
@@ -106,19 +107,15 @@ func TestAssignmentCarriesTheGrant(t *testing.T) {
 	}
 	key := api.ServiceKey{App: "shop", Service: "web"}
 	spec := api.ServiceSpec{Name: "web", HostPorts: []api.HostPort{{Port: 80, Protocol: api.TCP}, {Port: 81, Protocol: api.TCP}}, Devices: []api.DeviceAsk{{Kind: "fuse", Count: 1}}}
-	s := state.New()
-	for i, c := range []state.Command{
+	s := statetest.New(t)
+	s.Must(
 		state.RegisterNode{Node: api.Node{ID: "n1", Name: "one", Capacity: api.Amount{CPU: 1000, Memory: api.GiB}, Devices: []api.Device{{Kind: "fuse", Instances: []string{"/dev/fuse"}}}}},
 		state.CreateApp{App: api.App{Name: "shop"}},
 		state.CreateBuild{Build: api.Build{ID: "BONE", App: "shop"}},
 		state.CreateRelease{Release: api.Release{ID: "RONE", App: "shop", Build: "BONE", Services: []api.ServiceSpec{spec}}},
 		state.SetWant{Key: key, Want: []api.Want{{Release: "RONE", Count: 1}}},
 		state.ApplyPlan{Place: []api.Group{{Key: key, Release: "RONE", Copies: []api.Copy{{ID: "pone", Slot: 1, Node: "n1", Grant: grant}}}}},
-	} {
-		if r := s.Apply(uint64(i+1), state.Entry{Command: c}); r.Err != nil || len(r.Dropped) > 0 {
-			t.Fatalf("%s: %v, dropped %q", c.Type(), r.Err, r.Dropped)
-		}
-	}
+	)
 	p, _ := s.View().Process("pone")
 	doc, err := new(assignmentCache).appendAssignment(nil, s.View(), p, plain{})
 	if err != nil {
@@ -136,18 +133,13 @@ func TestAssignmentCarriesTheGrant(t *testing.T) {
 // TestCopiesKnowTheirNumber: if each copy has its own volumes, it finds its number in SLIPWAY_COPY. The assignments of
 // all copies come from one cache, which must not mix up the numbers.
 func TestCopiesKnowTheirNumber(t *testing.T) {
-	s := state.New()
+	s := statetest.New(t)
 	spec := api.ServiceSpec{Name: "web", Volumes: []api.Volume{{Name: "data", Path: "/data", PerCopy: true}}}
-	for _, res := range s.ApplyAll(1, []state.Entry{
-		{Command: state.RaiseFormat{To: state.FormatNewest}},
-		{Command: state.CreateApp{App: api.App{Name: "shop"}}},
-		{Command: state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}}},
-		{Command: state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Build: "B1", Services: []api.ServiceSpec{spec}}}},
-	}) {
-		if res.Err != nil {
-			t.Fatal(res.Err)
-		}
-	}
+	s.Must(
+		state.CreateApp{App: api.App{Name: "shop"}},
+		state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}},
+		state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Build: "B1", Services: []api.ServiceSpec{spec}}},
+	)
 	d := new(assignmentCache)
 	for slot := 1; slot <= 3; slot++ {
 		doc, err := d.appendAssignment(nil, s.View(), &api.Process{ID: "p1", Kind: api.KindService, App: "shop", Service: "web", Release: "R1", Slot: slot}, plain{})
@@ -164,16 +156,12 @@ func TestCopiesKnowTheirNumber(t *testing.T) {
 // their service, and no others.
 func TestFilesTravelWithTheAssignment(t *testing.T) {
 	spec := api.ServiceSpec{Name: "web", Files: []api.File{{Path: "/etc/nginx.conf", Config: "nginx"}, {Path: "/run/secrets/TOKEN", Secret: "TOKEN"}}}
-	s := state.New()
-	for _, res := range s.ApplyAll(1, []state.Entry{
-		{Command: state.CreateApp{App: api.App{Name: "shop"}}},
-		{Command: state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}}},
-		{Command: state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Build: "B1", Services: []api.ServiceSpec{spec}}}},
-	}) {
-		if res.Err != nil {
-			t.Fatal(res.Err)
-		}
-	}
+	s := statetest.New(t)
+	s.Must(
+		state.CreateApp{App: api.App{Name: "shop"}},
+		state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}},
+		state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Build: "B1", Services: []api.ServiceSpec{spec}}},
+	)
 	for _, p := range []api.Process{{Kind: api.KindService}, {Kind: api.KindRun, Run: &api.RunSpec{}}, {Kind: api.KindTimer, Run: &api.RunSpec{Timer: "t"}}} {
 		p.ID, p.App, p.Service, p.Release = "p1", "shop", "web", "R1"
 		doc, err := new(assignmentCache).appendAssignment(nil, s.View(), &p, plain{})
@@ -196,23 +184,18 @@ func TestFilesTravelWithTheAssignment(t *testing.T) {
 func TestProbesAskForTheServicesOwnName(t *testing.T) {
 	port := api.Port{Number: 3000, Scheme: api.SchemeHTTP}
 	for want, spec := range map[string]api.ServiceSpec{
-		"web.shop.rack.test": {Port: port, Domains: []string{"*.shop.test"}},
-		"www.shop.test":      {Port: port, Domains: []string{"*.shop.test", "www.shop.test", "shop.test"}},
-		"web":                {Port: port, Internal: true},
-		"given.test":         {Port: port, Domains: []string{"www.shop.test"}, Health: api.Health{Host: "given.test"}},
+		"shop.rack.test": {Port: port, Domains: []string{"*.shop.test"}},
+		"www.shop.test":  {Port: port, Domains: []string{"*.shop.test", "www.shop.test", "shop.test"}},
+		"web":            {Port: port, Internal: true},
+		"given.test":     {Port: port, Domains: []string{"www.shop.test"}, Health: api.Health{Host: "given.test"}},
 	} {
 		spec.Name = "web"
-		s := state.New()
-		for _, res := range s.ApplyAll(1, []state.Entry{
-			{Command: state.ConfigureRack{Rack: state.Rack{Name: "test", Domain: "rack.test"}}},
-			{Command: state.CreateApp{App: api.App{Name: "shop"}}},
-			{Command: state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}}},
-			{Command: state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Build: "B1", Services: []api.ServiceSpec{spec}}}},
-		}) {
-			if res.Err != nil {
-				t.Fatal(res.Err)
-			}
-		}
+		s := statetest.New(t)
+		s.Must(
+			state.CreateApp{App: api.App{Name: "shop"}},
+			state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}},
+			state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Build: "B1", Services: []api.ServiceSpec{spec}}},
+		)
 		a, err := assignment(s.View(), &api.Process{ID: "p1", App: "shop", Service: "web", Release: "R1", Kind: api.KindService}, plain{})
 		if err != nil || a.Spec.Health.Host != want {
 			t.Errorf("probes ask for %q, %v, want %q", a.Spec.Health.Host, err, want)

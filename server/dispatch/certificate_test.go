@@ -8,6 +8,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // viewed is a store that does not change.
@@ -21,16 +22,11 @@ func (v viewed) View() *state.View { return v.view }
 // TestNodesGetCertificatesOfWhatTheyServe: a node gets certificates only for hosts in the route table. If it names no
 // host, it gets one for the rack's domain.
 func TestNodesGetCertificatesOfWhatTheyServe(t *testing.T) {
-	st := state.New()
-	for i, c := range []state.Command{
-		state.ConfigureRack{Rack: state.Rack{Name: "test", Domain: "rack.test"}},
+	st := statetest.New(t)
+	st.Must(
 		state.CreateApp{App: api.App{Name: "shop"}},
 		state.SetRoutes{App: "shop", Routes: []api.Route{{Key: api.ServiceKey{App: "shop", Service: "web"}, Hosts: []string{"shop.rack.test"}}}},
-	} {
-		if res := st.Apply(uint64(i+1), state.Entry{Command: c}); res.Err != nil {
-			t.Fatal(res.Err)
-		}
-	}
+	)
 	s := New(Config{
 		Store:     viewed{view: st.View()},
 		Authorize: func(context.Context, api.NodeID) error { return nil },
@@ -46,17 +42,13 @@ func TestNodesGetCertificatesOfWhatTheyServe(t *testing.T) {
 
 // TestNodesGetTheCertificatesOfTheState: the chain with its key, from the leader only.
 func TestNodesGetTheCertificatesOfTheState(t *testing.T) {
-	st := state.New()
-	for i, c := range []state.Command{
+	st := statetest.New(t)
+	st.Must(
 		state.PutCertificate{Certificate: state.Certificate{
 			ID: "shop.test", Hosts: []string{"shop.test"}, Chain: "chain", Sealed: []byte("key"),
 		}},
 		state.FailCertificate{Host: "waits.test", Problem: "its DNS leads elsewhere"},
-	} {
-		if res := st.Apply(uint64(i+1), state.Entry{Command: c}); res.Err != nil {
-			t.Fatal(res.Err)
-		}
-	}
+	)
 	var refusal error
 	s := New(Config{
 		Store: viewed{view: st.View()}, Secrets: plain{}, Leader: func() string { return "" },

@@ -6,6 +6,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 func TestConditionsOfOldAndNewAgents(t *testing.T) {
@@ -20,13 +21,12 @@ func TestConditionsOfOldAndNewAgents(t *testing.T) {
 		"an older agent": {14, 13, nil, 1},
 		"an older rack":  {13, 14, hung, 0},
 	} {
-		s := state.New()
+		s := statetest.NewWith(t, statetest.Options{PreviousFormat: c.rack < state.FormatNewest})
 		n := api.Node{ID: "n1", Name: "n1", Capacity: api.Amount{CPU: 1000, Memory: api.GiB},
 			Attributes: map[string]string{api.AttributeFormat: strconv.Itoa(c.agent), api.AttributeDNSBlocked: "true"}}
-		s.Apply(1, state.Entry{Command: state.RaiseFormat{To: uint32(c.rack)}})
-		s.Apply(2, state.Entry{Command: state.RegisterNode{Node: n}})
+		s.Must(state.RegisterNode{Node: n})
 		if cmd, news := conditionsOf(s.View(), "n1", c.reported); news {
-			s.Apply(3, state.Entry{Command: cmd})
+			s.Must(cmd)
 		}
 		stored, _ := s.View().Node("n1")
 		if _, again := conditionsOf(s.View(), "n1", c.reported); again || len(stored.Conditions) != c.stored {

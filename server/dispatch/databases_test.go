@@ -7,24 +7,25 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // oneDatabase is an app whose database has run on n1.
 type oneDatabase struct {
-	*state.State
+	*statetest.Rack
 	t *testing.T
 }
 
 var databaseKey = api.ServiceKey{App: "shop", Service: "resource-db"}
 
 func newDatabase(t *testing.T) *oneDatabase {
-	s := &oneDatabase{state.New(), t}
-	s.must(state.RaiseFormat{To: state.FormatNewest}, state.CreateApp{App: api.App{Name: "shop"}})
+	s := &oneDatabase{statetest.New(t), t}
+	s.Must(state.CreateApp{App: api.App{Name: "shop"}})
 	for _, id := range []api.NodeID{"n1", "n2"} {
-		s.must(state.RegisterNode{Node: api.Node{ID: id, Name: string(id), Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
+		s.Must(state.RegisterNode{Node: api.Node{ID: id, Name: string(id), Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
 	}
 	spec := api.ServiceSpec{Name: databaseKey.Service, Resource: "postgres", Volumes: []api.Volume{{Name: "data", Path: "/data"}}}
-	s.must(state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}},
+	s.Must(state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}},
 		state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Build: "B1", Services: []api.ServiceSpec{spec}}},
 		state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}},
 		state.UpdateDeployment{Deployment: api.Deployment{ID: "D1", Status: api.DeploySucceeded, Receipt: &api.Receipt{Verified: true}}},
@@ -33,18 +34,9 @@ func newDatabase(t *testing.T) *oneDatabase {
 	return s
 }
 
-func (s *oneDatabase) must(commands ...state.Command) {
-	s.t.Helper()
-	for _, c := range commands {
-		if r := s.Apply(s.View().Index()+1, state.Entry{At: time.Unix(1e9, 0), Command: c}); r.Err != nil || len(r.Dropped) > 0 {
-			s.t.Fatalf("%s: %v %q", c.Type(), r.Err, r.Dropped)
-		}
-	}
-}
-
 func (s *oneDatabase) start(id api.ProcessID) {
 	s.t.Helper()
-	s.must(state.ApplyPlan{Place: []api.Group{{Key: databaseKey, Release: "R1", Copies: []api.Copy{{ID: id, Slot: 1, Node: "n1"}}}}},
+	s.Must(state.ApplyPlan{Place: []api.Group{{Key: databaseKey, Release: "R1", Copies: []api.Copy{{ID: id, Slot: 1, Node: "n1"}}}}},
 		state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{
 			id: {State: api.StateRunning, Started: time.Unix(1e9, 0), Health: api.HealthHealthy, Addr: "10.88.0.2"}}))
 }
@@ -53,7 +45,7 @@ func (s *oneDatabase) record() *api.VolumeRecord { return s.View().VolumesOf(dat
 
 func (s *oneDatabase) addStandby() {
 	s.t.Helper()
-	s.must(state.AddStandby{Database: state.DatabaseOf(s.record()), Node: "n2", Suffix: "two"})
+	s.Must(state.AddStandby{Database: state.DatabaseOf(s.record()), Node: "n2", Suffix: "two"})
 }
 
 func TestAStandbyClonesWithoutALimit(t *testing.T) {
@@ -64,7 +56,7 @@ func TestAStandbyClonesWithoutALimit(t *testing.T) {
 	if a, err := assignment(s.View(), p, plain{}); err != nil || a.Ask.Disk != 0 {
 		t.Errorf("it clones with %s, %v", a.Ask.Disk, err)
 	}
-	s.must(state.SetStandby{Database: state.DatabaseOf(s.record()), Standby: 2, Status: api.StandbyBehind})
+	s.Must(state.SetStandby{Database: state.DatabaseOf(s.record()), Standby: 2, Status: api.StandbyBehind})
 	if a, err := assignment(s.View(), p, plain{}); err != nil || a.Ask.Disk != api.GiB {
 		t.Errorf("it follows with %s, %v", a.Ask.Disk, err)
 	}
@@ -82,7 +74,7 @@ func TestARehearsalGetsNoChangedLogin(t *testing.T) {
 	s := newDatabase(t)
 	sealed, _ := json.Marshal(api.Logins{Former: []string{"f1rst"}, Old: api.ResourceLogin{User: "app", Password: "0ld"},
 		New: api.ResourceLogin{User: "app_alternate", Password: "n3w"}})
-	s.must(state.BeginPassword{Key: databaseKey, Number: 1, Sealed: sealed})
+	s.Must(state.BeginPassword{Key: databaseKey, Number: 1, Sealed: sealed})
 	p := &api.Process{ID: "r1", App: "shop", Service: databaseKey.Service, Kind: api.KindRun, Release: "R1",
 		Run: &api.RunSpec{Rehearsal: &api.RehearsalRun{Role: api.RehearsesHook}}}
 	a, err := assignment(s.View(), p, withVariables{env: map[string]string{api.RehearsalPassword: "fake",

@@ -12,17 +12,17 @@ import (
 	"slipway/e2e/virtual"
 	"slipway/raftstore"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // batchRack has the nodes s0, s1, …, a release with the service web, and the jobs JONE and JTWO of that service.
 type batchRack struct {
-	*state.State
+	*statetest.Rack
 	t *testing.T
 }
 
 func newBatchRack(t *testing.T, nodes int) batchRack {
-	r, web := batchRack{state.New(), t}, api.ServiceSpec{Name: "web"}
-	r.must(state.RaiseFormat{To: state.FormatNewest})
+	r, web := batchRack{statetest.NewWith(t, statetest.Options{Tick: time.Hour}), t}, api.ServiceSpec{Name: "web"}
 	r.must(state.CreateApp{App: api.App{Name: "shop"}})
 	r.must(state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}})
 	r.must(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Build: "B1", Services: []api.ServiceSpec{web}}})
@@ -41,11 +41,7 @@ func newBatchRack(t *testing.T, nodes int) batchRack {
 // must applies a command, an hour after the one before.
 func (r batchRack) must(c state.Command) raftstore.Update {
 	r.t.Helper()
-	index := r.View().Index() + 1
-	res := r.Apply(index, state.Entry{At: time.Unix(1e9+int64(index)*3600, 0).UTC(), Command: c})
-	if res.Err != nil || len(res.Dropped) > 0 {
-		r.t.Fatalf("%s: %v %q", c.Type(), res.Err, res.Dropped)
-	}
+	res := r.Must(c)
 	return raftstore.Update{View: r.View(), Changes: res.Changes}
 }
 

@@ -9,31 +9,25 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 func TestWhoGetsALease(t *testing.T) {
-	st := state.New()
-	must := func(commands ...state.Command) {
-		for _, c := range commands {
-			if r := st.Apply(st.View().Index()+1, state.Entry{Command: c}); r.Err != nil || len(r.Dropped) > 0 {
-				t.Fatalf("%s: %v, dropped %q", c.Type(), r.Err, r.Dropped)
-			}
-		}
-	}
+	st := statetest.New(t)
 	join := func(id api.NodeID) {
-		must(state.RegisterNode{Node: api.Node{ID: id, Name: string(id), Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}})
+		st.Must(state.RegisterNode{Node: api.Node{ID: id, Name: string(id), Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}})
 	}
 	specs := []api.ServiceSpec{{Name: "web"}, {Name: "one", Singleton: true},
 		{Name: "db", Resource: "postgres", Volumes: []api.Volume{{Name: "data", Path: "/data"}}},
 		{Name: "free", Singleton: true, NoLease: true}}
-	must(state.RaiseFormat{To: state.FormatV05}, state.CreateApp{App: api.App{Name: "shop"}},
+	st.Must(state.CreateApp{App: api.App{Name: "shop"}},
 		state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}},
 		state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Build: "B1", Services: specs}})
 	join("n1")
 	for _, spec := range specs {
 		key := api.ServiceKey{App: "shop", Service: spec.Name}
 		copies := []api.Copy{{ID: api.ProcessID("p" + spec.Name), Slot: 1, Node: "n1"}}
-		must(state.SetWant{Key: key, Want: []api.Want{{Release: "R1", Count: 1}}},
+		st.Must(state.SetWant{Key: key, Want: []api.Want{{Release: "R1", Count: 1}}},
 			state.ApplyPlan{Place: []api.Group{{Key: key, Release: "R1", Copies: copies}}})
 	}
 	var deposed error
@@ -52,9 +46,9 @@ func TestWhoGetsALease(t *testing.T) {
 	expect("beside another node", "[pone] [pdb] true")
 	healthy := api.ProcessStatus{State: api.StateRunning, Health: api.HealthHealthy, Started: time.Unix(1, 0),
 		Addr: "10.0.0.2"}
-	must(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"pdb": healthy}), state.SetReady{Ready: []api.ProcessID{"pdb"}})
+	st.Must(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"pdb": healthy}), state.SetReady{Ready: []api.ProcessID{"pdb"}})
 	db, _ := st.View().Process("pdb")
-	must(state.AddStandby{Database: state.DatabaseOf(st.View().VolumesOf(db.Key())[0]), Node: "n2", Suffix: "b"})
+	st.Must(state.AddStandby{Database: state.DatabaseOf(st.View().VolumesOf(db.Key())[0]), Node: "n2", Suffix: "b"})
 	expect("with a standby", "[pone] [] true")
 	if a, err := assignment(st.View(), db, plain{}); err != nil || !a.Replicated {
 		t.Errorf("the primary is replicated: %v, %v", a.Replicated, err)
@@ -62,6 +56,6 @@ func TestWhoGetsALease(t *testing.T) {
 	deposed = api.Errorf(api.CodeNotLeader, "no majority")
 	expect("from a deposed leader", "[] [] false")
 	deposed = nil
-	must(state.MarkSilent{Node: "n1", From: api.NodeReady, To: api.NodeUnreachable})
+	st.Must(state.MarkSilent{Node: "n1", From: api.NodeReady, To: api.NodeUnreachable})
 	expect("on an unreachable node", "[] [] false")
 }

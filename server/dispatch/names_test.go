@@ -8,19 +8,16 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // TestNamesLeadToRunningCopiesWhileNoneIsHealthy, and aliases follow them.
 func TestNamesLeadToRunningCopiesWhileNoneIsHealthy(t *testing.T) {
-	s, index := state.New(), uint64(0)
+	s := statetest.NewWith(t, statetest.Options{Tick: time.Second})
 	d := &sharedDocs{servers: func() *pb.Servers { return nil }, sticky: func() [][]byte { return nil }}
 	apply := func(c state.Command) {
 		t.Helper()
-		index++
-		res := s.Apply(index, state.Entry{At: time.Unix(int64(index), 0), Command: c})
-		if res.Err != nil || len(res.Dropped) > 0 {
-			t.Fatal(res.Err, res.Dropped)
-		}
+		res := s.Must(c)
 		d.setView(s.View(), res.Changes)
 		d.write()
 	}
@@ -40,7 +37,6 @@ func TestNamesLeadToRunningCopiesWhileNoneIsHealthy(t *testing.T) {
 		apply(state.Reporting("n1",
 			map[api.ProcessID]api.ProcessStatus{id: {State: api.StateRunning, Addr: addr, Health: health}}))
 	}
-	apply(state.RaiseFormat{To: state.FormatNewest})
 	apply(state.CreateApp{App: api.App{Name: "shop"}})
 	apply(state.RegisterNode{Node: api.Node{ID: "n1", Name: "n1", Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}})
 	release("R1", "my_web")
@@ -83,19 +79,19 @@ func TestLinkVariables(t *testing.T) {
 	release := &api.Release{App: "shop", Services: []api.ServiceSpec{{Name: "web", Port: port}, {Name: "admin", Port: port}}}
 	links := []api.ServiceLink{{Service: "web", Routed: true}, {Service: "admin", Routed: true}, {Service: "my-api", Port: port}}
 	const inside = " MY_API_URL:http://my-api.shop.prod.local:81 "
-	for created, want := range map[uint32]string{
-		state.FormatV05 - 1: "map[ADMIN_URL:https://admin.shop.apps.test" + inside + "WEB_URL:https://web.shop.apps.test]",
-		state.FormatV05:     "map[ADMIN_URL:https://shop--admin.apps.test" + inside + "WEB_URL:https://shop.apps.test]",
+	for old, want := range map[bool]string{
+		true:  "map[ADMIN_URL:https://admin.shop.apps.test" + inside + "WEB_URL:https://web.shop.apps.test]",
+		false: "map[ADMIN_URL:https://shop--admin.apps.test" + inside + "WEB_URL:https://shop.apps.test]",
 	} {
-		s := state.New()
-		s.ApplyAll(1, []state.Entry{
-			{Command: state.RaiseFormat{To: created}},
-			{Command: state.ConfigureRack{Rack: state.Rack{Name: "prod", Domain: "apps.test", HTTPSPort: 443}}},
-			{Command: state.CreateApp{App: api.App{Name: "shop"}}},
-			{Command: state.RaiseFormat{To: state.FormatV05}},
+		s := statetest.NewWith(t, statetest.Options{
+			Settings: state.Rack{Name: "prod", Domain: "apps.test", HTTPSPort: 443}, PreviousFormat: old,
 		})
+		s.Must(state.CreateApp{App: api.App{Name: "shop"}})
+		if old {
+			s.FinishUpgrade()
+		}
 		if got := fmt.Sprint(linkVariables(s.View(), release, links)); got != want {
-			t.Errorf("an app from format %d: got %s, want %s", created, got, want)
+			t.Errorf("an app from before the upgrade: %t; got %s, want %s", old, got, want)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"slipway/e2e/virtual"
 	"slipway/raftstore"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // TestWorkIsPaced: work may start at once until aheadMax of it is unfinished. Further work has to wait.
@@ -74,7 +75,7 @@ func TestBatchesAreShort(t *testing.T) {
 func TestShortRoundsFollowAtOnce(t *testing.T) {
 	for _, c := range []struct{ sessions, atOnce int }{{1000, 4}, {10_000, 1}} {
 		virtual.Test(t, func(t *testing.T) {
-			s, st := New(Config{}), state.New()
+			s, st := New(Config{}), statetest.New(t)
 			all := addSessions(s, c.sessions)
 			d, updates := startPacer(t, s, st.View())
 			synctest.Wait()
@@ -109,13 +110,10 @@ func TestShortRoundsFollowAtOnce(t *testing.T) {
 func TestPeersWaitForOneAnother(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		const sessions = 500 // few enough to be woken without a pause
-		s, st := New(Config{}), state.New()
+		s, st := New(Config{}), statetest.NewWith(t, statetest.Options{Clock: time.Now})
 		addSessions(s, sessions)
 		apply := func(c state.Command) raftstore.Update {
-			r := st.Apply(st.View().Index()+1, state.Entry{At: time.Now(), Command: c})
-			if r.Err != nil {
-				t.Fatal(r.Err)
-			}
+			r := st.Must(c)
 			return raftstore.Update{View: st.View(), Changes: r.Changes}
 		}
 		apply(state.ConfigureRack{Rack: state.Rack{Name: "shop", Domain: "shop.test", Network: "10.0.0.0/8"}})
@@ -161,7 +159,7 @@ func TestPeersWaitForOneAnother(t *testing.T) {
 func TestAssignmentsComeFirst(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		const sessions = 20 * batchMax
-		s, st := New(Config{}), state.New()
+		s, st := New(Config{}), statetest.New(t)
 		all := addSessions(s, sessions)
 		d, updates := startPacer(t, s, st.View())
 		woken := func() (n int) {

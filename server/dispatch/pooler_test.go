@@ -21,7 +21,7 @@ func (withPooler) Release(*api.Release) (api.ReleaseSecrets, error) {
 func TestAPoolerGetsACertificateForItsName(t *testing.T) {
 	s := newDatabase(t)
 	spec := api.ServiceSpec{Name: "resource-db-pool", PoolerOf: "resource-db"}
-	s.must(state.CreateRelease{Release: api.Release{ID: "R2", App: "shop", Build: "B1", Services: []api.ServiceSpec{spec}}})
+	s.Must(state.CreateRelease{Release: api.Release{ID: "R2", App: "shop", Build: "B1", Services: []api.ServiceSpec{spec}}})
 	for kind, want := range map[api.Kind]bool{api.KindService: true, api.KindRun: false} {
 		p := &api.Process{ID: "p2", App: "shop", Service: spec.Name, Kind: kind, Release: "R2"}
 		a, err := assignment(s.View(), p, withPooler{})

@@ -13,17 +13,19 @@ import (
 	"slipway/api/pb"
 	"slipway/e2e/virtual"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // slowStore is a store in which every proposal takes a while.
 type slowStore struct {
 	Store
+	view     *state.View
 	takes    time.Duration
 	proposed atomic.Int64
 	fails    error
 }
 
-func (*slowStore) View() *state.View { return state.New().View() }
+func (s *slowStore) View() *state.View { return s.view }
 
 func (s *slowStore) Propose(ctx context.Context, e state.Entry) (state.Result, error) {
 	select {
@@ -66,7 +68,7 @@ var (
 // its reports. Otherwise the node would seem to be down.
 func TestANodeIsHeardWhileItsReportIsStored(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		store := &slowStore{takes: time.Minute}
+		store := &slowStore{view: statetest.New(t).View(), takes: time.Minute}
 		s := New(Config{Store: store, Now: time.Now, Log: slog.New(slog.DiscardHandler)})
 		agent := &fakeStream{says: make(chan *pb.AgentMessage)}
 		c := &session{node: "n1", stream: agent}
@@ -98,7 +100,7 @@ func TestANodeIsHeardWhileItsReportIsStored(t *testing.T) {
 // TestAReportThatIsNotStoredEndsTheSession: the session ends, so that the agent repeats the report to the next leader.
 func TestAReportThatIsNotStoredEndsTheSession(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		s := New(Config{Store: &slowStore{fails: errors.New("not the leader")}, Now: time.Now, Log: slog.New(slog.DiscardHandler)})
+		s := New(Config{Store: &slowStore{view: statetest.New(t).View(), fails: errors.New("not the leader")}, Now: time.Now, Log: slog.New(slog.DiscardHandler)})
 		agent := &fakeStream{says: make(chan *pb.AgentMessage)}
 		c := &session{node: "n1", stream: agent}
 		ctx, cancel := context.WithCancelCause(t.Context())

@@ -7,16 +7,16 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // TestRateOfRequests: the rate is that of all routers together. A router that has started anew counts from 0, and one
 // that does not report makes the rate unknown.
 func TestRateOfRequests(t *testing.T) {
-	now, st := time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC), state.New()
-	for i, id := range []api.NodeID{"n1", "n2"} {
-		if r := st.Apply(uint64(i+1), state.Entry{At: now, Command: state.RegisterNode{Node: api.Node{ID: id, Name: string(id), Router: true, Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}}}); r.Err != nil {
-			t.Fatal(r.Err)
-		}
+	now := time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
+	st := statetest.NewWith(t, statetest.Options{Now: now})
+	for _, id := range []api.NodeID{"n1", "n2"} {
+		st.Must(state.RegisterNode{Node: api.Node{ID: id, Name: string(id), Router: true, Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}})
 	}
 	s := New(Config{Store: viewed{view: st.View()}, Now: func() time.Time { return now }})
 	web := api.ServiceKey{App: "shop", Service: "web"}
@@ -52,7 +52,7 @@ func TestRateOfRequests(t *testing.T) {
 func TestRepeatedCountsAreNoMeasurement(t *testing.T) {
 	began, web := time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC), api.ServiceKey{App: "shop", Service: "web"}
 	now := began
-	s := New(Config{Store: viewed{view: state.New().View()}, Now: func() time.Time { return now }})
+	s := New(Config{Store: viewed{view: statetest.New(t).View()}, Now: func() time.Time { return now }})
 	for _, second := range []int{0, 4, 5, 9, 10, 14, 15, 17, 20, 24, 25, 28, 30, 33, 35} {
 		now = began.Add(time.Duration(second) * time.Second)
 		counted := uint64(second / 5 * 5 * 40) // 40 requests a second

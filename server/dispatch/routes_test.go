@@ -10,28 +10,20 @@ import (
 	"slipway/api/pb"
 	"slipway/internal/delta"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
-
-func mustApply(t *testing.T, s *state.State, cmds ...state.Command) {
-	t.Helper()
-	for _, cmd := range cmds {
-		if r := s.Apply(s.View().Index()+1, state.Entry{Actor: "ann", Command: cmd}); r.Err != nil {
-			t.Fatal(r.Err)
-		}
-	}
-}
 
 // TestBarrier: a router of 0.2 gives a host to the first route that has it. For each host that it would serve wrongly,
 // that is one without targets.
 func TestBarrier(t *testing.T) {
-	s, key := state.New(), func(service api.ServiceName) api.ServiceKey { return api.ServiceKey{App: "shop", Service: service} }
+	s, key := statetest.New(t), func(service api.ServiceName) api.ServiceKey { return api.ServiceKey{App: "shop", Service: service} }
 	plain := api.Route{Key: key("plain"), Hosts: []string{"plain.test", "half.test", "*.wild.test"}}
-	mustApply(t, s, state.RaiseFormat{To: state.FormatDomains}, state.CreateApp{App: api.App{Name: "shop"}},
+	s.Must(state.CreateApp{App: api.App{Name: "shop"}},
 		state.SetRoutes{App: "shop", Routes: []api.Route{plain}})
 	if routes := routeTable(s.View()).Routes; len(routes) != 1 {
 		t.Fatalf("a plain table has %+v", routes)
 	}
-	mustApply(t, s, state.AddDomains{Key: key("web"), Hosts: []string{"b.wild.test", "customer.test"}},
+	s.Must(state.AddDomains{Key: key("web"), Hosts: []string{"b.wild.test", "customer.test"}},
 		state.SetRoutes{App: "shop", Routes: []api.Route{
 			plain, {Key: key("web"), Hosts: []string{"main.test"}, Main: true},
 			{Key: key("admin"), Hosts: []string{"admin.test"}, HTTP: &api.HTTP{ForwardAuth: &api.ForwardAuth{}}},
@@ -46,11 +38,11 @@ func TestBarrier(t *testing.T) {
 
 // TestRoutesAsChanges: one more domain among thousands costs a few bytes. An agent of 0.2 gets the whole table.
 func TestRoutesAsChanges(t *testing.T) {
-	s, add := state.New(), state.AddDomains{Key: api.ServiceKey{App: "shop", Service: "web"}}
+	s, add := statetest.New(t), state.AddDomains{Key: api.ServiceKey{App: "shop", Service: "web"}}
 	for i := range 5000 {
 		add.Hosts = append(add.Hosts, fmt.Sprintf("www.customer-%d.test", i*7919))
 	}
-	mustApply(t, s, state.RaiseFormat{To: state.FormatDomains}, state.CreateApp{App: api.App{Name: "shop"}}, add)
+	s.Must(state.CreateApp{App: api.App{Name: "shop"}}, add)
 	docs := &sharedDocs{servers: func() *pb.Servers { return &pb.Servers{} }, sticky: func() [][]byte { return nil }}
 	send := func(has *sentState) *pb.Routes {
 		docs.setView(s.View(), state.Changes{All: true})
@@ -62,7 +54,7 @@ func TestRoutesAsChanges(t *testing.T) {
 	now, old := &sentState{takesRoutes: true}, &sentState{}
 	first := send(now)
 	send(old)
-	mustApply(t, s, state.AddDomains{Key: add.Key, Hosts: []string{"new.test"}})
+	s.Must(state.AddDomains{Key: add.Key, Hosts: []string{"new.test"}})
 	change, whole := send(now), send(old)
 	table, err := delta.Apply(first.Table, change.Change)
 	if err != nil || len(change.Table)+len(change.Change) > 500 || !bytes.Equal(table, whole.Table) || !bytes.Contains(table, []byte("new.test")) {

@@ -12,6 +12,7 @@ import (
 	"slipway/api/pb"
 	"slipway/e2e/virtual"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // receiver is the stream of an agent. It notes when assignments and lists of servers arrive.
@@ -31,25 +32,20 @@ func (r *receiver) Send(m *pb.ServerMessage) error {
 }
 
 // oneNode returns a state with the node s0, and a function that places more copies there.
-func oneNode(t *testing.T) (st *state.State, place func(copies int)) {
-	st, key, slot := state.New(), api.ServiceKey{App: "shop", Service: "web"}, 0
-	apply := func(c state.Command) {
-		if r := st.Apply(st.View().Index()+1, state.Entry{Command: c}); r.Err != nil || len(r.Dropped) > 0 {
-			t.Fatalf("%s: %v, dropped %q", c.Type(), r.Err, r.Dropped)
-		}
-	}
-	apply(state.RegisterNode{Node: api.Node{ID: "s0", Name: "one", Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}})
-	apply(state.CreateApp{App: api.App{Name: "shop"}})
-	apply(state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}})
-	apply(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Build: "B1", Services: []api.ServiceSpec{{Name: "web"}}}})
-	apply(state.SetWant{Key: key, Want: []api.Want{{Release: "R1", Count: 1000}}})
+func oneNode(t *testing.T) (st *statetest.Rack, place func(copies int)) {
+	st, key, slot := statetest.New(t), api.ServiceKey{App: "shop", Service: "web"}, 0
+	st.Must(state.RegisterNode{Node: api.Node{ID: "s0", Name: "one", Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}})
+	st.Must(state.CreateApp{App: api.App{Name: "shop"}})
+	st.Must(state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}})
+	st.Must(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Build: "B1", Services: []api.ServiceSpec{{Name: "web"}}}})
+	st.Must(state.SetWant{Key: key, Want: []api.Want{{Release: "R1", Count: 1000}}})
 	return st, func(copies int) {
 		g := api.Group{Key: key, Release: "R1"}
 		for range copies {
 			slot++
 			g.Copies = append(g.Copies, api.Copy{ID: api.ProcessID(fmt.Sprint("p", slot)), Slot: slot, Node: "s0"})
 		}
-		apply(state.ApplyPlan{Place: []api.Group{g}})
+		st.Must(state.ApplyPlan{Place: []api.Group{g}})
 	}
 }
 
@@ -62,7 +58,7 @@ func TestARebootedNodeGetsNothingOfItsLastBoot(t *testing.T) {
 		c.stream, c.changes, c.boot = agent, true, "second"
 		c.docs = &sharedDocs{servers: func() *pb.Servers { return &pb.Servers{} }, sticky: s.cfg.StickyKeys}
 		boot := func(id string, copies int) {
-			mustApply(t, st, state.RegisterNode{Node: api.Node{ID: "s0", Name: "one", BootID: id,
+			st.Must(state.RegisterNode{Node: api.Node{ID: "s0", Name: "one", BootID: id,
 				Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}})
 			place(copies)
 			c.docs.setView(st.View(), state.Everything())

@@ -10,12 +10,13 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // TestStickyKeysReachAgents: routers get the rack's keys for session cookies together with the route table.
 func TestStickyKeysReachAgents(t *testing.T) {
 	d := &sharedDocs{servers: func() *pb.Servers { return nil }, sticky: func() [][]byte { return [][]byte{[]byte("new"), []byte("old")} }}
-	d.setView(state.New().View(), state.Everything())
+	d.setView(statetest.New(t).View(), state.Everything())
 	d.write()
 	table, err := pb.Unmarshal[api.RouteTable](d.routes.GetRoutes().Table)
 	if err != nil || fmt.Sprintf("%s", table.StickyKeys) != "[new old]" {
@@ -26,16 +27,11 @@ func TestStickyKeysReachAgents(t *testing.T) {
 // TestAgentsLearnWhatAppsWantOfTheirLines: as soon as a release is deployed, how long its lines are kept and where they
 // go.
 func TestAgentsLearnWhatAppsWantOfTheirLines(t *testing.T) {
-	s, server := state.New(), New(Config{Secrets: plain{}})
+	s, server := statetest.NewWith(t, statetest.Options{Tick: time.Second}), New(Config{Secrets: plain{}})
 	d := &sharedDocs{servers: func() *pb.Servers { return nil }, sticky: func() [][]byte { return nil }, allDrains: server.drains}
-	index := uint64(0)
 	told := func(c state.Command) (list []api.DrainAssignment) {
 		t.Helper()
-		index++
-		res := s.Apply(index, state.Entry{At: time.Unix(int64(index), 0), Command: c})
-		if res.Err != nil {
-			t.Fatal(res.Err)
-		}
+		res := s.Must(c)
 		d.setView(s.View(), res.Changes)
 		d.write()
 		for _, doc := range d.drains.GetDrains().GetDrain() {
@@ -47,7 +43,6 @@ func TestAgentsLearnWhatAppsWantOfTheirLines(t *testing.T) {
 		}
 		return list
 	}
-	told(state.RaiseFormat{To: state.FormatNewest})
 	told(state.CreateApp{App: api.App{Name: "shop"}})
 	services := []api.ServiceSpec{{Name: "web"}}
 	if got := told(state.CreateRelease{Release: api.Release{
@@ -70,13 +65,10 @@ func TestAgentsLearnWhatAppsWantOfTheirLines(t *testing.T) {
 // TestAMachineThatJoinedAgainIsOnePeer: its address has two nodes then, and agents refuse the second. So they get the one
 // that is up, whichever changed last. If both are down or both are up, nobody knows which is right.
 func TestAMachineThatJoinedAgainIsOnePeer(t *testing.T) {
-	s, d := state.New(), &sharedDocs{servers: func() *pb.Servers { return nil }, sticky: func() [][]byte { return nil }}
+	s, d := statetest.New(t), &sharedDocs{servers: func() *pb.Servers { return nil }, sticky: func() [][]byte { return nil }}
 	tell := func(c state.Command) string {
 		t.Helper()
-		res := s.Apply(s.View().Index()+1, state.Entry{At: time.Unix(1, 0), Command: c})
-		if res.Err != nil {
-			t.Fatal(res.Err)
-		}
+		res := s.Must(c)
 		d.setView(s.View(), res.Changes)
 		d.write()
 		return fmt.Sprint(slices.Sorted(maps.Keys(d.peers.all)))

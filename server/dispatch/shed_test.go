@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 func TestShareOfShedRequests(t *testing.T) {
 	now, web := time.Unix(1e9, 0), api.ServiceKey{App: "shop", Service: "web"}
-	s := New(Config{Store: viewed{view: state.New().View()}, Now: func() time.Time { return now }})
+	s := New(Config{Store: viewed{view: statetest.New(t).View()}, Now: func() time.Time { return now }})
 	for _, c := range []struct {
 		seconds        int
 		requests, shed uint64

@@ -2,26 +2,19 @@ package dispatch
 
 import (
 	"testing"
-	"time"
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // TestANodeLearnsSinceWhenAGenerationIsInUse: so it can refuse an older one, if the servers forget this one.
 func TestANodeLearnsSinceWhenAGenerationIsInUse(t *testing.T) {
-	s, now, key := state.New(), time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), api.ServiceKey{App: "shop", Service: "web"}
-	must := func(commands ...state.Command) {
-		for _, c := range commands {
-			if r := s.Apply(s.View().Index()+1, state.Entry{At: now, Command: c}); r.Err != nil || len(r.Dropped) > 0 {
-				t.Fatalf("%s: %v, dropped %q", c.Type(), r.Err, r.Dropped)
-			}
-		}
-	}
+	s, key := statetest.New(t), api.ServiceKey{App: "shop", Service: "web"}
 	start := func(id api.ProcessID, node api.NodeID) api.Assignment {
-		must(state.RegisterNode{Node: api.Node{ID: node, Name: string(node), Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}},
+		s.Must(state.RegisterNode{Node: api.Node{ID: node, Name: string(node), Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}},
 			state.ApplyPlan{Place: []api.Group{{Key: key, Release: "R1", Copies: []api.Copy{{ID: id, Slot: 1, Node: node}}}}},
-			state.Reporting(node, map[api.ProcessID]api.ProcessStatus{id: {State: api.StateRunning, Started: now}}))
+			state.Reporting(node, map[api.ProcessID]api.ProcessStatus{id: {State: api.StateRunning, Started: s.Now}}))
 		p, _ := s.View().Process(id)
 		a, err := assignment(s.View(), p, plain{})
 		if err != nil {
@@ -29,7 +22,7 @@ func TestANodeLearnsSinceWhenAGenerationIsInUse(t *testing.T) {
 		}
 		return a
 	}
-	must(state.RaiseFormat{To: state.FormatVolumes}, state.CreateApp{App: api.App{Name: "shop"}},
+	s.Must(state.CreateApp{App: api.App{Name: "shop"}},
 		state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}},
 		state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Build: "B1",
 			Services: []api.ServiceSpec{{Name: "web", Volumes: []api.Volume{{Name: "data", Path: "/data"}}}}}},
@@ -37,9 +30,9 @@ func TestANodeLearnsSinceWhenAGenerationIsInUse(t *testing.T) {
 	if got := start("pone", "n1").VolumeState; got.First != "shop" || !got.Since.IsZero() {
 		t.Errorf("the first generation: %+v", got)
 	}
-	must(state.SetNodeStatus{Node: "n1", Status: api.NodeDown},
+	s.Must(state.SetNodeStatus{Node: "n1", Status: api.NodeDown},
 		state.GiveUpVolume{App: "shop", Volume: s.View().VolumesOf(key)[0].ID, Suffix: "b"})
-	if a := start("ptwo", "n2"); a.Volumes != "shop@b" || a.VolumeState.First != "shop" || !a.VolumeState.Since.Equal(now) {
+	if a := start("ptwo", "n2"); a.Volumes != "shop@b" || a.VolumeState.First != "shop" || !a.VolumeState.Since.Equal(s.Now) {
 		t.Errorf("generation %s: %+v", a.Volumes, a.VolumeState)
 	}
 }

@@ -63,7 +63,7 @@ func (rn *Runner) checkProposed(
 		return err
 	}
 	if cmd.Deployment.Deployment.Rehearsal != nil {
-		if err := releases.CheckRehearsable(v, r.Services); err != nil {
+		if err := releases.CheckRehearsable(r.Services); err != nil {
 			return err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/secrets"
 )
 
@@ -60,12 +61,9 @@ func compareFields(path string, before, after reflect.Value, same map[string]boo
 // TestEachFieldOfAPreviewIsClassified: a pull request writes the manifest of its preview. So whoever adds a field to a
 // release must decide whether it can lead to another app, and say so in testdata/preview_fields.txt.
 func TestEachFieldOfAPreviewIsClassified(t *testing.T) {
-	s := state.New()
-	for i, a := range []api.App{{Name: "shop"}, {Name: "x", Preview: &api.PreviewOf{App: "shop", Pull: 1}}} {
-		if r := s.Apply(uint64(i+1), state.Entry{Command: state.CreateApp{App: a}}); r.Err != nil {
-			t.Fatal(r.Err)
-		}
-	}
+	s := statetest.New(t)
+	s.Must(state.CreateApp{App: api.App{Name: "shop"}},
+		state.CreateApp{App: api.App{Name: "x", Preview: &api.PreviewOf{App: "shop", Pull: 1}}})
 	var before, after api.Release
 	for _, r := range []*api.Release{&before, &after} {
 		fillAll(reflect.ValueOf(r).Elem())
@@ -137,17 +135,13 @@ func TestACloneWarnsOfTheSharesOfItsOrigin(t *testing.T) {
 		return api.Release{ID: "R1", App: app, Services: []api.ServiceSpec{{Name: "web", Mounts: []api.Mount{m, m}}}}
 	}
 	files := api.Mount{Share: "nfs.test:/shop"}
-	s := state.New()
-	for i, cmd := range []state.Command{
+	s := statetest.New(t)
+	s.Must(
 		state.CreateApp{App: api.App{Name: "shop"}}, state.CreateApp{App: api.App{Name: "copy", Origin: "shop"}},
 		state.CreateRelease{Release: release("shop", files)},
 		state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}},
 		state.UpdateDeployment{Deployment: api.Deployment{ID: "D1", Status: api.DeploySucceeded}},
-	} {
-		if r := s.Apply(uint64(i+1), state.Entry{Command: cmd}); r.Err != nil {
-			t.Fatal(r.Err)
-		}
-	}
+	)
 	for _, c := range []struct {
 		app   api.AppName
 		mount api.Mount

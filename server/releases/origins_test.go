@@ -3,30 +3,26 @@ package releases
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"slipway/api"
 	"slipway/manifest"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // TestOriginsOfRunningApps: an app that went live with such an option can still be deployed, but not with another value.
 func TestOriginsOfRunningApps(t *testing.T) {
 	const text = "resources:\n  db: {type: rds-postgres, options: {import: old}}\nservices:\n  web: {image: app, resources: [db]}\n"
-	s := state.New()
+	s := statetest.New(t)
 	d := api.Deployment{ID: "D1", App: "shop", Release: "R1", Status: api.DeployRunning}
 	ended := d
 	ended.Status = api.DeploySucceeded
-	for _, cmd := range []state.Command{
+	s.Must(
 		state.CreateApp{App: api.App{Name: "shop"}},
 		state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Manifest: text, Services: []api.ServiceSpec{{Name: "web"}},
 			Managed: map[api.ResourceName]map[string]string{"db": {"type": "rds-postgres"}}}},
 		state.CreateDeployment{Deployment: d}, state.UpdateDeployment{Deployment: ended},
-	} {
-		if r := s.Apply(s.View().Index()+1, state.Entry{At: time.Unix(1e9, 0), Command: cmd}); r.Err != nil {
-			t.Fatal(r.Err)
-		}
-	}
+	)
 	for next, refused := range map[string]bool{
 		text: false, strings.Replace(text, "old", "other", 1): true, strings.ReplaceAll(text, "db", "second"): true,
 	} {

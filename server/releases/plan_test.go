@@ -11,42 +11,27 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // plannedApp is the app shop in a state without steps.
 type plannedApp struct {
-	*state.State
-	t     rapid.TB
-	index uint64
+	*statetest.Rack
 	pulls []api.Pull // of the next build
 }
 
 func newPlannedApp(t rapid.TB, a api.App) *plannedApp {
-	p := &plannedApp{State: state.New(), t: t}
+	p := &plannedApp{Rack: statetest.NewWith(t, statetest.Options{Tick: time.Second})}
 	a.Name = "shop"
-	p.do(state.RaiseFormat{To: state.FormatV05}, state.CreateApp{App: a},
+	p.Must(state.CreateApp{App: a},
 		state.RegisterNode{Node: api.Node{ID: "n1", Name: "n1", Capacity: api.Amount{CPU: 1, Memory: 1}}})
 	return p
-}
-
-func (p *plannedApp) try(cmd state.Command) *api.Error {
-	p.index++
-	return p.Apply(p.index, state.Entry{At: time.Unix(int64(p.index), 0), Command: cmd}).Err
-}
-
-func (p *plannedApp) do(cmds ...state.Command) {
-	p.t.Helper()
-	for _, cmd := range cmds {
-		if err := p.try(cmd); err != nil {
-			p.t.Fatal(err)
-		}
-	}
 }
 
 // build stores a release whose services all have the image with a digest.
 func (p *plannedApp) build(digest string, specs ...api.ServiceSpec) Candidate {
 	r := &api.Release{
-		ID: api.ReleaseID(fmt.Sprint("R", p.index)), Build: api.BuildID(fmt.Sprint("B", p.index)), App: "shop",
+		ID: api.ReleaseID(fmt.Sprint("R", p.View().Index())), Build: api.BuildID(fmt.Sprint("B", p.View().Index())), App: "shop",
 		Services: specs, ServiceDigests: map[api.ServiceName]string{},
 	}
 	images := map[api.ServiceName]api.Image{}
@@ -54,7 +39,7 @@ func (p *plannedApp) build(digest string, specs ...api.ServiceSpec) Candidate {
 		images[spec.Name] = api.Image{Digest: digest}
 		r.ServiceDigests[spec.Name] = fmt.Sprint(spec.Environment)
 	}
-	p.do(state.CreateBuild{Build: api.Build{ID: r.Build, App: "shop", Pulls: p.pulls}},
+	p.Must(state.CreateBuild{Build: api.Build{ID: r.Build, App: "shop", Pulls: p.pulls}},
 		state.EndBuild{Build: r.Build, Images: images, Release: r})
 	r, _ = p.View().Release(r.ID)
 	return Candidate{Release: r}
@@ -71,14 +56,14 @@ func (p *plannedApp) deployment(c Candidate) state.CreateDeployment {
 func (p *plannedApp) begin(c Candidate) api.Deployment {
 	cmd := p.deployment(c)
 	cmd.Deployment.Status = api.DeployRunning
-	p.do(cmd, state.UpdateDeployment{Deployment: cmd.Deployment}) // skips its backups
+	p.Must(cmd, state.UpdateDeployment{Deployment: cmd.Deployment}) // skips its backups
 	for _, spec := range c.Release.Services {
-		key, id := api.ServiceKey{App: "shop", Service: spec.Name}, api.ProcessID(fmt.Sprint("p", p.index))
+		key, id := api.ServiceKey{App: "shop", Service: spec.Name}, api.ProcessID(fmt.Sprint("p", p.View().Index()))
 		report := func(s api.State) state.Command {
 			return state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{id: {State: s, Started: time.Unix(1, 0)}})
 		}
 		group := api.Group{Key: key, Release: c.Release.ID, Copies: []api.Copy{{ID: id, Slot: 1, Node: "n1"}}}
-		p.do(state.SetWant{Key: key, Want: []api.Want{{Release: c.Release.ID, Count: 1}}},
+		p.Must(state.SetWant{Key: key, Want: []api.Want{{Release: c.Release.ID, Count: 1}}},
 			state.ApplyPlan{Place: []api.Group{group}}, report(api.StateRunning), report(api.StateExited))
 	}
 	return cmd.Deployment
@@ -87,7 +72,7 @@ func (p *plannedApp) begin(c Candidate) api.Deployment {
 func (p *plannedApp) deploy(c Candidate) *api.DeploymentPlan {
 	d := p.begin(c)
 	d.Status = api.DeploySucceeded
-	p.do(state.UpdateDeployment{Deployment: d})
+	p.Must(state.UpdateDeployment{Deployment: d})
 	return d.Plan
 }
 
@@ -163,8 +148,8 @@ func TestPlanIsAboutWhatRunsNow(t *testing.T) {
 		t.Errorf("an earlier consent covers the data of a deployment in progress: %v", err)
 	}
 	d.Status = api.DeploySucceeded
-	p.do(state.UpdateDeployment{Deployment: d})
-	if err := p.try(outdated); err == nil || err.Code != api.CodeUnavailable {
+	p.Must(state.UpdateDeployment{Deployment: d})
+	if err := p.Try(outdated).Err; err == nil || err.Code != api.CodeUnavailable {
 		t.Errorf("a deployment with an outdated plan: %v", err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // TestPrivilegesThatNoNodeGives: they are refused before the build, but only if that is certain.
@@ -30,15 +31,13 @@ func TestPrivilegesThatNoNodeGives(t *testing.T) {
 		"no copy":               {[]string{"false"}, stopped, ""},
 		"no privilege":          {[]string{"false"}, api.ServiceSpec{Name: "web", Scale: one}, ""},
 	} {
-		s := state.New()
+		s := statetest.New(t)
 		for i, says := range c.nodes {
 			n := api.Node{ID: api.NodeID(fmt.Sprint("n", i)), Name: fmt.Sprint("n", i), Capacity: api.Amount{CPU: 1, Memory: 1}}
 			if says != "" {
 				n.Attributes = map[string]string{api.AttributePrivileged: says}
 			}
-			if r := s.Apply(uint64(i+1), state.Entry{Command: state.RegisterNode{Node: n}}); r.Err != nil {
-				t.Fatal(r.Err)
-			}
+			s.Must(state.RegisterNode{Node: n})
 		}
 		err := CheckPrivileges(s.View(), []api.ServiceSpec{c.spec})
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {

@@ -9,34 +9,28 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // rackWithPulls has an app that runs build B0, and has five newer builds. Each has a public and a private pull.
 func rackWithPulls(t *testing.T, services []api.ServiceSpec) *state.View {
-	s, index := state.New(), uint64(0)
-	apply := func(c state.Command) {
-		t.Helper()
-		index++
-		if r := s.Apply(index, state.Entry{At: time.Unix(int64(index), 0), Command: c}); r.Err != nil {
-			t.Fatalf("%s: %v", c.Type(), r.Err)
-		}
-	}
-	apply(state.CreateApp{App: api.App{Name: "shop"}})
+	s := statetest.NewWith(t, statetest.Options{Tick: time.Second})
+	s.Must(state.CreateApp{App: api.App{Name: "shop"}})
 	for i := range 6 {
 		id, images := fmt.Sprint("B", i), map[api.ServiceName]api.Image{}
 		for _, spec := range services {
 			images[spec.Name] = api.Image{Repository: "shop", Digest: id}
 		}
 		pulls := []api.Pull{{Origin: "public " + id, Public: true}, {Origin: "private " + id}}
-		apply(state.CreateBuild{Build: api.Build{ID: api.BuildID(id), App: "shop", Services: services, Pulls: pulls}})
+		s.Must(state.CreateBuild{Build: api.Build{ID: api.BuildID(id), App: "shop", Services: services, Pulls: pulls}})
 		release := &api.Release{ID: api.ReleaseID("R" + id), App: "shop", Build: api.BuildID(id), Services: services}
-		apply(state.EndBuild{Build: release.Build, Images: images, Release: release})
+		s.Must(state.EndBuild{Build: release.Build, Images: images, Release: release})
 	}
-	apply(state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "RB0"}})
+	s.Must(state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "RB0"}})
 	begun, _ := s.View().Deployment("D1")
 	ended := *begun
 	ended.Status = api.DeploySucceeded
-	apply(state.UpdateDeployment{Deployment: ended})
+	s.Must(state.UpdateDeployment{Deployment: ended})
 	return s.View()
 }
 
@@ -86,8 +80,12 @@ func TestWhichPullsABuildKnows(t *testing.T) {
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s:\n%s", app, diff)
 		}
-		if options.Report {
-			t.Error("pulls are reported before the format is raised")
+		if !options.Report {
+			t.Error("pulls are not reported")
 		}
+	}
+	unfinished := statetest.NewWith(t, statetest.Options{PreviousFormat: true})
+	if PullOptions(unfinished.View(), &api.Build{App: "shop"}).Report {
+		t.Error("pulls are reported before the format is raised")
 	}
 }

@@ -6,7 +6,7 @@ import (
 
 	"slipway/api"
 	"slipway/manifest"
-	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 func TestARenamedDatabaseKeepsItsPoolerAndImages(t *testing.T) {
@@ -29,7 +29,7 @@ services: {web: {image: app, resources: [my_db]}}`
 	for _, spec := range b.Services {
 		b.Images[spec.Name] = api.Image{Digest: spec.Image}
 	}
-	if err := AdoptResources(state.New().View(), b); err != nil {
+	if err := AdoptResources(statetest.New(t).View(), b); err != nil {
 		t.Fatal(err)
 	}
 	for _, spec := range b.Services {

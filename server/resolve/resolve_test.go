@@ -11,13 +11,13 @@ import (
 	"slipway/manifest"
 	"slipway/manifest/links"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // rack is a state whose secrets are plain JSON. It has nothing at AWS.
 type rack struct {
+	*statetest.Rack
 	Secrets
-	state *state.State
-	t     *testing.T
 }
 
 func (rack) Release(r *api.Release) (secrets api.ReleaseSecrets, err error) {
@@ -30,20 +30,11 @@ func (rack) Logins(r *api.VolumeRecord) (logins api.Logins, err error) {
 	return logins, err
 }
 
-func (r rack) must(commands ...state.Command) {
-	r.t.Helper()
-	for _, c := range commands {
-		if result := r.state.Apply(r.state.View().Index()+1, state.Entry{At: time.Unix(1e9, 0), Command: c}); result.Err != nil {
-			r.t.Fatalf("%s: %v", c.Type(), result.Err)
-		}
-	}
-}
-
 // deploy creates an app, whose release has the name of the app as its ID.
 func (r rack) deploy(app api.AppName, secrets api.ReleaseSecrets, services ...api.ServiceSpec) {
 	sealed, _ := json.Marshal(secrets)
 	d := api.Deployment{ID: api.DeploymentID(app), App: app, Release: api.ReleaseID(app)}
-	r.must(state.CreateApp{App: api.App{Name: app}}, state.CreateBuild{Build: api.Build{ID: api.BuildID(app), App: app}},
+	r.Must(state.CreateApp{App: api.App{Name: app}}, state.CreateBuild{Build: api.Build{ID: api.BuildID(app), App: app}},
 		state.CreateRelease{Release: api.Release{
 			ID: d.Release, App: app, Build: api.BuildID(app), Services: services, Sealed: sealed,
 		}},
@@ -54,9 +45,8 @@ const storedURL = "postgres://app:0ld@resource-db:5432/app"
 
 // newShop returns a rack with an app that has a database with a pooler and a changed password, and a mail provider.
 func newShop(t *testing.T) rack {
-	r := rack{state: state.New(), t: t}
-	r.must(state.RaiseFormat{To: state.FormatNewest},
-		state.RegisterNode{Node: api.Node{ID: "n1", Name: "n1", Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
+	r := rack{Rack: statetest.New(t)}
+	r.Must(state.RegisterNode{Node: api.Node{ID: "n1", Name: "n1", Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
 	r.deploy("shop", api.ReleaseSecrets{
 		Placeholders: true,
 		Services: map[api.ServiceName]api.ServiceSecrets{
@@ -73,7 +63,7 @@ func newShop(t *testing.T) rack {
 	key := api.ServiceKey{App: "shop", Service: "resource-db"}
 	first := manifest.FirstLogin("postgres", "0ld")
 	logins, _ := json.Marshal(api.Logins{Old: first, New: manifest.NextLogin("postgres", first, "n3w")})
-	r.must(
+	r.Must(
 		state.UpdateDeployment{Deployment: api.Deployment{
 			ID: "shop", Status: api.DeploySucceeded, Receipt: &api.Receipt{Verified: true},
 		}},
@@ -83,8 +73,8 @@ func newShop(t *testing.T) rack {
 			"p1": {State: api.StateRunning, Started: time.Unix(1e9, 0), Health: api.HealthHealthy},
 		}),
 		state.BeginPassword{Key: key, Number: 1, Sealed: logins})
-	r.must(state.MovePassword{
-		App: "shop", Volume: r.state.View().VolumesOf(key)[0].ID, Number: 1, From: api.PasswordAdding, To: api.PasswordRolling,
+	r.Must(state.MovePassword{
+		App: "shop", Volume: r.View().VolumesOf(key)[0].ID, Number: 1, From: api.PasswordAdding, To: api.PasswordRolling,
 	})
 	return r
 }
@@ -109,7 +99,7 @@ func TestEachProcessGetsItsOwnViewOfALink(t *testing.T) {
 		"pooler": {api.Process{Service: "resource-db-pool", Kind: api.KindService}, map[string]string{
 			"POOL_PASSWORD": "n3w", "POOL_OTHER_SECRET": "0ld"}},
 	} {
-		v := r.state.View()
+		v := r.View()
 		c.process.App = "shop"
 		start := Start{Process: &c.process, NoMail: c.process.Run != nil}
 		start.App, _ = v.App("shop")
@@ -132,8 +122,8 @@ func TestEachProcessGetsItsOwnViewOfALink(t *testing.T) {
 
 func TestBothURLsHaveThePresentLogin(t *testing.T) {
 	r := newShop(t)
-	a, _ := r.state.View().App("shop")
-	logins, err := LoginsFor(r.state.View(), r, a)
+	a, _ := r.View().App("shop")
+	logins, err := LoginsFor(r.View(), r, a)
 	info := api.ResourceInfo{URL: "postgres://app:0ld@db/app", ReadURL: "postgres://app:0ld@db-read/app"}
 	logins.Describe(&info)
 	if info.URL != "postgres://app_alternate:n3w@db/app" || info.ReadURL != "postgres://app_alternate:n3w@db-read/app" {
@@ -154,7 +144,7 @@ func TestOnlyTheHostsOfTheOwnerAreLinks(t *testing.T) {
 	want := []state.ResourceUser{{
 		App: "crm", Hosts: []string{"resource-db-read.shop", "resource-db.shop"}, Services: []api.ServiceName{"api", "web"},
 	}}
-	if got := Users(r.state.View(), r, "shop"); !reflect.DeepEqual(got, want) {
+	if got := Users(r.View(), r, "shop"); !reflect.DeepEqual(got, want) {
 		t.Errorf("the users are %+v", got)
 	}
 	got := Hosts(&api.Release{Links: []api.ResourceLink{

@@ -23,16 +23,10 @@ type Keyring interface {
 // the ID of the object.
 type Box struct {
 	keyring Keyring
-	// format returns the format of the rack, which decides how secrets are encoded. If it is nil, it is the first
-	// format.
-	format func() uint32
 }
 
 // New returns the Box of a keyring.
 func New(k Keyring) *Box { return &Box{keyring: k} }
-
-// WithFormat returns a Box that seals releases as compactly as the rack's current format allows.
-func (s *Box) WithFormat(format func() uint32) *Box { return &Box{keyring: s.keyring, format: format} }
 
 // Release opens the secrets of a release.
 func (s *Box) Release(r *api.Release) (api.ReleaseSecrets, error) {
@@ -48,11 +42,7 @@ func (s *Box) SealRelease(r *api.Release, secrets api.ReleaseSecrets) error {
 	}
 	r.EnvDigest = s.keyring.Digest(plain)
 	r.Links = nil // the secrets have the current host names
-	var stored any = secrets
-	if s.format != nil && s.format() >= formatShared {
-		stored = share(secrets)
-	}
-	r.Sealed, err = seal(s.keyring, stored, "release/"+string(r.ID))
+	r.Sealed, err = seal(s.keyring, share(secrets), "release/"+string(r.ID))
 	return err
 }
 

@@ -7,11 +7,8 @@ import (
 	"slipway/api"
 )
 
-// formatShared is the first format whose servers read storedSecrets. Older servers read and write an
-// api.ReleaseSecrets, which is the same as storedSecrets without shared values.
-const formatShared = 3
-
 // storedSecrets are the secrets of a release as they are sealed. A value that many services receive is stored once.
+// Version 0.1 sealed an api.ReleaseSecrets, which is the same without shared values.
 type storedSecrets struct {
 	Env      map[string]string                 `json:"env"`
 	Services map[api.ServiceName]storedService `json:"services,omitempty"`

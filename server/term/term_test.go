@@ -16,22 +16,18 @@ import (
 	"slipway/e2e/virtual"
 	"slipway/internal/panics"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // store is a state with apps, for which one can wait.
 type store struct {
-	mu      sync.Mutex
-	state   *state.State
-	changed chan struct{}
-	lost    int // so many proposals get no answer
+	*statetest.Rack
+	mu   sync.Mutex
+	lost int // so many proposals get no answer
 }
 
-func newStore() *store { return &store{state: state.New(), changed: make(chan struct{})} }
-
-func (s *store) View() *state.View {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.state.View()
+func newStore(t *testing.T) *store {
+	return &store{Rack: statetest.NewWith(t, statetest.Options{Clock: time.Now})}
 }
 
 func (s *store) Propose(_ context.Context, e state.Entry) (state.Result, error) {
@@ -41,25 +37,7 @@ func (s *store) Propose(_ context.Context, e state.Entry) (state.Result, error) 
 		s.lost--
 		return state.Result{}, api.Errorf(api.CodeUnavailable, "no quorum")
 	}
-	defer close(s.changed)
-	s.changed = make(chan struct{})
-	return s.state.Apply(s.state.View().Index()+1, e), nil
-}
-
-func (s *store) Next(ctx context.Context, after uint64) (*state.View, error) {
-	for {
-		s.mu.Lock()
-		v, changed := s.state.View(), s.changed
-		s.mu.Unlock()
-		if v.Index() > after {
-			return v, nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
-	}
+	return s.Apply(e), nil
 }
 
 func create(name api.AppName) state.Command { return state.CreateApp{App: api.App{Name: name}} }
@@ -91,7 +69,7 @@ func apply(t *testing.T, s *store, cmd state.Command) {
 func TestEachHasOneCallForAKeyAndCancelsIt(t *testing.T) {
 	need.Race(t)
 	virtual.Test(t, func(t *testing.T) {
-		s := newStore()
+		s := newStore(t)
 		var begun, running atomic.Int32
 		perApp(t, s, func(ctx context.Context, _ api.AppName) error {
 			begun.Add(1)
@@ -124,7 +102,7 @@ func TestEachHasOneCallForAKeyAndCancelsIt(t *testing.T) {
 
 func TestEachBacksOffOnlyTheKeyThatFails(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		s, began := newStore(), time.Now()
+		s, began := newStore(t), time.Now()
 		var mu sync.Mutex
 		calls := map[api.AppName][]int{}
 		perApp(t, s, func(_ context.Context, app api.AppName) error {
@@ -147,7 +125,7 @@ func TestEachBacksOffOnlyTheKeyThatFails(t *testing.T) {
 
 func TestDoEndsOnlyWithAnAnswer(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		s := newStore()
+		s := newStore(t)
 		s.lost = 3
 		if err := Try(t.Context(), s, time.Now, create("a")); err == nil || Refused(err) || Unrefused(err) == nil {
 			t.Errorf("without an answer: %v", err)
@@ -163,7 +141,7 @@ func TestDoEndsOnlyWithAnAnswer(t *testing.T) {
 
 func TestWhileSaysWhatHasBroken(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		s, gone := newStore(), errors.New("it is there")
+		s, gone := newStore(t), errors.New("it is there")
 		time.AfterFunc(time.Second, func() { _ = Try(t.Context(), s, time.Now, create("a")) })
 		err := While(t.Context(), s, func(v *state.View) error {
 			_, ok := v.App("a")
@@ -180,7 +158,7 @@ func TestWhileSaysWhatHasBroken(t *testing.T) {
 
 func TestEachBeginsAnewWhenTheItemIsAnother(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		s := newStore()
+		s := newStore(t)
 		calls := make(chan bool, 10)
 		go Each(t.Context(), s, Work[api.AppName, bool]{
 			Wanted: func(v *state.View) map[api.AppName]bool {
@@ -208,7 +186,7 @@ func TestEachBeginsAnewWhenTheItemIsAnother(t *testing.T) {
 // A panic fails one key, which is tried again after a back-off. Neither Failed nor Log is needed for that.
 func TestEachSurvivesAPanic(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		s := newStore()
+		s := newStore(t)
 		recorder := panics.NewRecorder(slog.New(slog.DiscardHandler))
 		turns := NewTurns(1)
 		var tries, running atomic.Int32

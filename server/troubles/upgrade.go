@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"slipway/api"
+	"slipway/raftstore/state"
 )
 
 // upgrade finds an upgrade that is not finished: machines have different versions, or the format is still the old one.
@@ -42,6 +43,9 @@ func (s *search) upgrade() {
 			command("", "rack", "upgrade", "--finish")
 	default:
 		return
+	}
+	if s.v.Format() < state.FormatFloor {
+		t.Advice = "Until you have upgraded every machine, the rack accepts no changes and replaces no processes."
 	}
 	s.add(t)
 }

@@ -135,6 +135,7 @@ func (r checkReport) find(check, object string) finding {
 // TestCheckThisMachine checks the machine of the test. It compares the report with what the test knows, and makes sure
 // that the command leaves nothing behind.
 func TestCheckThisMachine(t *testing.T) {
+	need.Time(t)
 	need.Root(t)
 	dir := t.TempDir()
 	busy, err := net.Listen("tcp", "127.0.0.1:0")

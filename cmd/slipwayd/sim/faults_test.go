@@ -22,6 +22,7 @@ var shapes = []struct{ servers, nodes int }{{1, 4}, {3, 4}, {5, 6}, {3, 12}}
 // TestFaults simulates many racks with every kind of fault. At the end of each hour the faults stop, and every rack
 // must converge.
 func TestFaults(t *testing.T) {
+	need.Time(t)
 	if *seed != 0 {
 		for s := *seed; s < *seed+*tries && t.Run(fmt.Sprint("seed ", s), func(t *testing.T) { runSeed(t, s) }); s++ {
 		}
@@ -32,6 +33,16 @@ func TestFaults(t *testing.T) {
 		seeds = append(seeds, s)
 	}
 	for _, s := range append(seeds, regressions...) {
+		t.Run(fmt.Sprint("seed ", s), func(t *testing.T) {
+			t.Parallel()
+			runSeed(t, s)
+		})
+	}
+}
+
+// TestAFewSeeds is a quick sample of TestFaults, with other seeds: a rack with one server, and one with three.
+func TestAFewSeeds(t *testing.T) {
+	for _, s := range []uint64{1000, 1001} {
 		t.Run(fmt.Sprint("seed ", s), func(t *testing.T) {
 			t.Parallel()
 			runSeed(t, s)
@@ -52,6 +63,7 @@ func runSeed(t *testing.T, seed uint64) {
 }
 
 func TestSameSeedSameHistory(t *testing.T) {
+	need.Time(t)
 	history := func(seed uint64) string {
 		r := Run(Config{Seed: seed, Servers: 3, Nodes: 5, Hours: 1, Faults: Faults, Trace: true})
 		return r.Text() + r.Trace

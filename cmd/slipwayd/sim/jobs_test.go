@@ -11,6 +11,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/scheduler"
 	"slipway/server/capacity/jobs"
 	"slipway/server/capacity/sizing"
@@ -419,12 +420,12 @@ func TestAJobWithAnImagePassesNoGate(t *testing.T) {
 // TestNodesGetAHugeJobInPortions: a plan that cannot place all tasks uses few nodes. Smaller jobs are spread.
 func TestNodesGetAHugeJobInPortions(t *testing.T) {
 	t.Parallel()
-	s := state.New()
+	s := statetest.New(t)
 	for i := range 100 {
 		id := fmt.Sprint("n", i)
-		s.Apply(uint64(i+1), state.Entry{Command: state.RegisterNode{Node: api.Node{ID: api.NodeID(id), Name: id,
+		s.Must(state.RegisterNode{Node: api.Node{ID: api.NodeID(id), Name: id,
 			Capacity:   api.Amount{CPU: 8000, Memory: api.GiB},
-			Attributes: map[string]string{api.AttributeFormat: fmt.Sprint(api.NewestAgentFormat())}}}})
+			Attributes: map[string]string{api.AttributeFormat: fmt.Sprint(api.NewestAgentFormat())}}})
 	}
 	spec := &api.ServiceSpec{Name: "work", Batch: true, Scale: api.Scale{Ask: api.Amount{CPU: 1000}}}
 	for ready, want := range map[int]int{80: 80, 400: 20, 1_000_000: 10} {

@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/raftstore/state"
 )
 
 // TestDeploymentsNeverStopWhatTheyDoNotChange: a deployment never stops copies of a service that its release does not
 // change. This also holds if it fails, is cancelled or superseded, and while servers and agents restart.
 func TestDeploymentsNeverStopWhatTheyDoNotChange(t *testing.T) {
+	need.Time(t)
 	for seed := uint64(1); seed <= 8; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()

@@ -8,6 +8,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/steps"
 	"slipway/server/steps/liveness"
 )
@@ -29,15 +30,12 @@ type idleRack struct {
 
 func newIdleRack(t *testing.T, nodes int, began time.Time) *idleRack {
 	q := &idleRack{rand: api.NewIDs(1), heard: map[api.NodeID]time.Time{}}
-	s := state.New()
-	s.Apply(1, state.Entry{At: began, Command: state.RaiseFormat{To: state.FormatNewest}})
+	s := statetest.NewWith(t, statetest.Options{Now: began})
 	for i := range nodes {
 		id := api.NodeID(fmt.Sprintf("n%d", i))
 		q.ids = append(q.ids, id)
 		node := api.Node{ID: id, Name: string(id), Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}
-		if r := s.Apply(uint64(i+2), state.Entry{At: began, Command: state.RegisterNode{Node: node}}); r.Err != nil {
-			t.Fatal(r.Err)
-		}
+		s.Must(state.RegisterNode{Node: node})
 	}
 	q.view = s.View()
 	return q

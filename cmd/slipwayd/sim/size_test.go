@@ -8,44 +8,36 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/raftstore"
 	"slipway/raftstore/codec"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server"
 	"slipway/server/steps"
 )
 
 // largeRack is the state of a rack with thousands of processes.
 type largeRack struct {
+	*statetest.Rack
 	t     *testing.T
-	state *state.State
-	index uint64
-	now   time.Time
 	ids   *api.IDs
 	nodes int
-}
-
-func (c *largeRack) apply(cmd state.Command) {
-	c.t.Helper()
-	c.index++
-	if r := c.state.Apply(c.index, state.Entry{At: c.now, Actor: "test", Command: cmd}); r.Err != nil {
-		c.t.Fatalf("%s: %v", cmd.Type(), r.Err)
-	}
 }
 
 // release promotes a release of an app with one service.
 func (c *largeRack) release(app api.AppName, n, copies int) {
 	id := api.ReleaseID(fmt.Sprint("R", n, app))
-	c.apply(state.CreateRelease{Release: api.Release{ID: id, App: app, Services: []api.ServiceSpec{{
+	c.Must(state.CreateRelease{Release: api.Release{ID: id, App: app, Services: []api.ServiceSpec{{
 		Name: "web", Minimum: 0, Maximum: 100, Port: api.Port{Number: 80, Scheme: api.SchemeHTTP},
 		Scale: api.Scale{Count: copies, Ask: api.Amount{CPU: 1, Memory: 1}},
 	}}}})
-	c.apply(state.CreateDeployment{Deployment: api.Deployment{ID: api.DeploymentID(fmt.Sprint("D", n, app)), App: app, Release: id}})
+	c.Must(state.CreateDeployment{Deployment: api.Deployment{ID: api.DeploymentID(fmt.Sprint("D", n, app)), App: app, Release: id}})
 }
 
 // agents lets every agent carry out its assignments, and every router acknowledge the newest table.
 func (c *largeRack) agents() {
-	v := c.state.View()
+	v := c.View()
 	for i := range c.nodes {
 		node := api.NodeID(fmt.Sprint("n", i))
 		statuses := map[api.ProcessID]api.ProcessStatus{}
@@ -53,19 +45,19 @@ func (c *largeRack) agents() {
 			status := p.Observed
 			switch {
 			case p.Desired == api.DesiredStop:
-				status.State, status.Finished = api.StateExited, c.now
+				status.State, status.Finished = api.StateExited, c.Now
 			case status.State != api.StateRunning:
-				status = api.ProcessStatus{State: api.StateRunning, Health: api.HealthHealthy, Started: c.now, Healthy: c.now, Addr: fmt.Sprintf("10.%d.0.1", i)}
+				status = api.ProcessStatus{State: api.StateRunning, Health: api.HealthHealthy, Started: c.Now, Healthy: c.Now, Addr: fmt.Sprintf("10.%d.0.1", i)}
 			default:
 				continue
 			}
 			statuses[p.ID] = status
 		}
 		if len(statuses) > 0 {
-			c.apply(state.Reporting(node, statuses))
+			c.Must(state.Reporting(node, statuses))
 		}
 		if n, _ := v.Node(node); n.RoutesAcked != v.RoutesVersion() {
-			c.apply(state.AckRoutes{Node: node, Version: v.RoutesVersion()})
+			c.Must(state.AckRoutes{Node: node, Version: v.RoutesVersion()})
 		}
 	}
 }
@@ -73,21 +65,21 @@ func (c *largeRack) agents() {
 // lead lets the leader decide until nothing is left to do, and checks the size of every command.
 func (c *largeRack) lead(d *server.Decider) {
 	for range 60 {
-		c.now = c.now.Add(10 * time.Second)
+		c.Now = c.Now.Add(10 * time.Second)
 		beats := map[api.NodeID]time.Time{}
 		for i := range c.nodes {
-			beats[api.NodeID(fmt.Sprint("n", i))] = c.now
+			beats[api.NodeID(fmt.Sprint("n", i))] = c.Now
 		}
-		entries, _ := d.Decide(c.state.View(), state.Everything(), steps.Input{Now: c.now, IDs: c.ids, Heartbeats: beats})
+		entries, _ := d.Decide(c.View(), state.Everything(), steps.Input{Now: c.Now, IDs: c.ids, Heartbeats: beats})
 		for _, e := range entries {
 			if err := fitting(e.Command); err != nil {
 				c.t.Fatalf("%s: %v", e.Command.Type(), err)
 			}
-			c.apply(e.Command)
+			c.Must(e.Command)
 		}
-		before := c.index
+		before := c.View().Index()
 		c.agents()
-		if len(entries) == 0 && c.index == before {
+		if len(entries) == 0 && c.View().Index() == before {
 			return
 		}
 	}
@@ -114,32 +106,33 @@ func fitting(cmd state.Command) error {
 // TestNoDecisionIsTooLargeForTheLog: every decision of the leader fits into the log, even if thousands of copies start,
 // are replaced or are removed at once, or thousands of processes wait.
 func TestNoDecisionIsTooLargeForTheLog(t *testing.T) {
+	need.Time(t)
 	for seed := range uint64(2) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 1))
-			c := &largeRack{t: t, state: state.New(), now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), ids: api.NewIDs(seed), nodes: 10 + rng.IntN(20)}
-			c.apply(state.RaiseFormat{To: state.FormatNewest})
+			start := statetest.Options{Now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), Actor: "test"}
+			c := &largeRack{Rack: statetest.NewWith(t, start), t: t, ids: api.NewIDs(seed), nodes: 10 + rng.IntN(20)}
 			for i := range c.nodes {
-				c.apply(state.RegisterNode{Node: api.Node{ID: api.NodeID(fmt.Sprint("n", i)), Name: strings.Repeat("n", 60), Router: true, Capacity: api.Amount{CPU: 10_000, Memory: 10_000}}})
+				c.Must(state.RegisterNode{Node: api.Node{ID: api.NodeID(fmt.Sprint("n", i)), Name: strings.Repeat("n", 60), Router: true, Capacity: api.Amount{CPU: 10_000, Memory: 10_000}}})
 			}
-			c.apply(state.CreateApp{App: api.App{Name: "large"}})
-			c.apply(state.CreateApp{App: api.App{Name: "small"}})
+			c.Must(state.CreateApp{App: api.App{Name: "large"}})
+			c.Must(state.CreateApp{App: api.App{Name: "small"}})
 			copies := 7000 + rng.IntN(3000)
 			c.release("large", 1, copies)
 			c.release("small", 1, 1+rng.IntN(9))
 			d := &server.Decider{}
 			c.lead(d)
 			for i := range 2000 + rng.IntN(1000) {
-				c.apply(state.CreateProcess{Process: api.Process{ID: api.ProcessID(fmt.Sprint("waits", i)), App: "small", Service: "web", Kind: api.KindRun, Release: "R1small", Ask: api.Amount{CPU: 1 << 30}}})
+				c.Must(state.CreateProcess{Process: api.Process{ID: api.ProcessID(fmt.Sprint("waits", i)), App: "small", Service: "web", Kind: api.KindRun, Release: "R1small", Ask: api.Amount{CPU: 1 << 30}}})
 			}
 			c.release("large", 2, copies)
 			c.lead(d)
-			if n := len(c.state.View().Routes("large")[0].Targets); n != copies {
+			if n := len(c.View().Routes("large")[0].Targets); n != copies {
 				t.Errorf("%d copies have requests, want %d", n, copies)
 			}
-			c.apply(state.DeleteApp{App: "large"})
+			c.Must(state.DeleteApp{App: "large"})
 			c.lead(d)
-			if _, left := c.state.View().App("large"); left {
+			if _, left := c.View().App("large"); left {
 				t.Error("the app is still there")
 			}
 		})

@@ -20,6 +20,7 @@ var ledgerFaults = []string{
 // TestStandbys: under all faults, no acknowledged commit is lost, and no two primaries acknowledge. When the faults end, the
 // database gets all its copies again.
 func TestStandbys(t *testing.T) {
+	need.Time(t)
 	first, count := uint64(1), need.Size[uint64](24, 1000)
 	if *seed != 0 {
 		first, count = *seed, *tries

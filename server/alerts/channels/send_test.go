@@ -69,6 +69,7 @@ func TestAnUnknownCertificateIsRefusedWithoutTheURL(t *testing.T) {
 }
 
 func TestMail(t *testing.T) {
+	need.Time(t)
 	for _, scheme := range []string{"smtp", "smtps"} {
 		box := mailbox.Start(t, "127.0.0.1", scheme)
 		send := func(url, roots string, m *api.Message) error {

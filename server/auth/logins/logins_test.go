@@ -18,6 +18,7 @@ import (
 	"slipway/api"
 	"slipway/e2e/issuer"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // keys stands for the keyring of a rack.
@@ -41,10 +42,11 @@ func says(t *testing.T, what string, err error, want string) {
 func rackFor(t *testing.T, host, address string) *state.View {
 	r, err := Rule(api.LoginRule{Name: "ci", Role: api.RoleDeployer,
 		Jobs: &api.JobRule{Host: host, Issuer: address, RepositoryID: "74", Refs: []string{"refs/heads/main"}}})
-	s := state.New()
-	if res := s.Apply(1, state.Entry{Command: state.PutLoginRule{Rule: r}}); err != nil || res.Err != nil {
-		t.Fatal(err, res.Err)
+	if err != nil {
+		t.Fatal(err)
 	}
+	s := statetest.New(t)
+	s.Must(state.PutLoginRule{Rule: r})
 	return s.View()
 }
 

@@ -28,6 +28,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/random"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
+
+	"slipway/e2e/need"
 )
 
 func TestMain(m *testing.M) {
@@ -317,6 +319,7 @@ func victim(root string) error {
 // TestKilledServerLosesNothing: a server that is killed while it receives pushes and collects garbage loses no image
 // whose push it has acknowledged.
 func TestKilledServerLosesNothing(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	root := t.TempDir()
 	for round := range 4 {

@@ -447,6 +447,7 @@ func TestPushGoesOnAtAnotherServer(t *testing.T) {
 // TestDeadPeerDoesNotStopPushes: a push asks for content that no server has yet. A peer that does not answer must not
 // delay each of these requests.
 func TestDeadPeerDoesNotStopPushes(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	c := newCluster(t, 3, func(config *Config) { config.PeerIdle = time.Second })
 	c.members[2].breakWith(func(_ http.ResponseWriter, req *http.Request) bool { <-req.Context().Done(); return true })

@@ -6,21 +6,15 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // TestFewWrites: growth is recorded at once, a decline when it has lasted, and noise never.
 func TestFewWrites(t *testing.T) {
-	s, now := state.New(), time.Unix(1e9, 0)
-	apply := func(cmds ...state.Command) {
-		for _, cmd := range cmds {
-			if r := s.Apply(s.View().Index()+1, state.Entry{At: now, Command: cmd}); r.Err != nil || len(r.Dropped) > 0 {
-				t.Fatalf("%s: %v %v", cmd.Type(), r.Err, r.Dropped)
-			}
-		}
-	}
+	s := statetest.New(t)
 	key, ask := api.ServiceKey{App: "shop", Service: "web"}, api.Amount{CPU: 250, Memory: 512 * api.MiB}
 	web := api.ServiceSpec{Name: "web", Scale: api.Scale{Count: 1, Ask: ask, Defaults: api.DefaultsBoth}}
-	apply(state.RegisterNode{Node: api.Node{ID: "n1", Name: "n1", Capacity: ask}}, state.RaiseFormat{To: state.FormatNewest},
+	s.Must(state.RegisterNode{Node: api.Node{ID: "n1", Name: "n1", Capacity: ask}},
 		state.CreateApp{App: api.App{Name: "shop"}},
 		state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{web}}},
 		state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}},
@@ -31,9 +25,9 @@ func TestFewWrites(t *testing.T) {
 		t.Helper()
 		writes := 0
 		for i := range int(lasts / every) {
-			now = now.Add(every)
-			if out := p.step(s.View(), api.Loads{"p1": {Memory: uses[i%len(uses)] * api.MiB}}, now); len(out) > 0 {
-				apply(state.RecordMemory{Services: out})
+			s.Now = s.Now.Add(every)
+			if out := p.step(s.View(), api.Loads{"p1": {Memory: uses[i%len(uses)] * api.MiB}}, s.Now); len(out) > 0 {
+				s.Must(state.RecordMemory{Services: out})
 				writes++
 			}
 		}
@@ -42,11 +36,11 @@ func TestFewWrites(t *testing.T) {
 		}
 	}
 	check("still starting", time.Minute, []api.Bytes{2}, 0, 0)
-	apply(state.SetReady{Ready: []api.ProcessID{"p1"}})
+	s.Must(state.SetReady{Ready: []api.ProcessID{"p1"}})
 	check("noise", 24*time.Hour, []api.Bytes{100, 60, 110, 95}, 1, 100)
 	check("growth", every, []api.Bytes{200}, 1, 200)
 	check("a short decline", 9*time.Minute, []api.Bytes{50}, 0, 200)
 	check("a long decline", 12*time.Minute, []api.Bytes{50}, 1, 50)
-	apply(state.ApplyPlan{Waiting: map[api.ServiceKey]string{key: "1 waiting"}})
+	s.Must(state.ApplyPlan{Waiting: map[api.ServiceKey]string{key: "1 waiting"}})
 	check("a decline while a service waits", 70*time.Second, []api.Bytes{20}, 1, 20)
 }

@@ -14,37 +14,19 @@ import (
 	phases "slipway/api/pools"
 	"slipway/e2e/virtual"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	step "slipway/server/steps/pools"
 )
 
 // world is a state, and a provider whose machines join at once. mu guards all of it.
 type world struct {
+	*statetest.Rack
 	mu       sync.Mutex
-	state    *state.State
 	machines map[api.NodeID]bool
 	calls    []string
 	wanted   int           // nodes that each pool needs
 	slow     time.Duration // that each call takes
 	broken   error         // what list returns
-}
-
-func (w *world) View() *state.View {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.state.View()
-}
-
-func (w *world) Propose(_ context.Context, e state.Entry) (state.Result, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.state.Apply(w.state.View().Index()+1, e), nil
-}
-
-func (w *world) apply(t *testing.T, cmd state.Command) {
-	t.Helper()
-	if res, _ := w.Propose(t.Context(), state.Entry{At: time.Now(), Actor: "test", Command: cmd}); res.Err != nil {
-		t.Fatal(res.Err)
-	}
 }
 
 // called records a call, and waits as long as it takes.
@@ -109,9 +91,9 @@ func (w *world) missing(v *state.View, t step.Trial, _ time.Time, _ *api.IDs) (i
 }
 
 func start(t *testing.T, names ...api.PoolName) (*world, *Runner) {
-	w := &world{state: state.New(), machines: map[api.NodeID]bool{}, wanted: 1}
+	w := &world{Rack: statetest.NewWith(t, statetest.Options{Clock: time.Now}), machines: map[api.NodeID]bool{}, wanted: 1}
 	for _, name := range names {
-		w.apply(t, state.SetGrowth{Pool: name, Growth: &phases.Growth{Max: 3, Provider: phases.Command, Program: "/cloud",
+		w.Must(state.SetGrowth{Pool: name, Growth: &phases.Growth{Max: 3, Provider: phases.Command, Program: "/cloud",
 			Idle: time.Minute}})
 	}
 	seed := uint64(0)

@@ -13,6 +13,7 @@ import (
 
 	"slipway/api"
 	phases "slipway/api/pools"
+	"slipway/e2e/need"
 	"slipway/raftstore/state"
 	"slipway/scheduler"
 	"slipway/server/steps"
@@ -281,6 +282,7 @@ func (g *growing) check(machines int) error {
 // TestPoolsGrow: whatever the provider does and whenever the leader dies, no machine is made twice, none is taken away
 // that runs something, and none is forgotten. When the provider works again, the pool has what it needs.
 func TestPoolsGrow(t *testing.T) {
+	need.Time(t)
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()

@@ -22,7 +22,7 @@ func TestBucketsAreProtected(t *testing.T) {
 		virtual.Test(t, func(t *testing.T) {
 			r := newRack(t, 1)
 			r.honest = true
-			r.apply(state.SetAccount{Account: managed.Account{Region: awsfake.Region, AccessKey: awsfake.AccessKey, Endpoint: elsewhere}, Secret: []byte("secret")})
+			r.Must(state.SetAccount{Account: managed.Account{Region: awsfake.Region, AccessKey: awsfake.AccessKey, Number: awsfake.Number, Endpoint: elsewhere}, Secret: []byte("secret")})
 			r.cloud.SetFault(func(action string) awsfake.Fault {
 				if action == denied {
 					return awsfake.Denied

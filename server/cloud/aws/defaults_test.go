@@ -11,6 +11,7 @@ import (
 	"slipway/e2e/awsfake"
 	"slipway/e2e/virtual"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // has fails the test unless the resource has some values at AWS: "Name=value Name=value".
@@ -98,7 +99,7 @@ func oldPolicy(action string) awsfake.Fault {
 // withOld runs a test after an upgrade, with a resource that 0.4.0 has created.
 func withOld(t *testing.T, kind string, policy func(string) awsfake.Fault, test func(o *one)) {
 	virtual.Test(t, func(t *testing.T) {
-		o := &one{rack: newRack(t, 1), kind: kind}
+		o := &one{rack: newRackWith(t, 1, statetest.Options{PreviousFormat: true}), kind: kind}
 		o.honest, o.cloud.Fault = true, policy
 		k, _ := managed.KindOf(kind, "")
 		options := k.WithDefaults(nil)
@@ -114,9 +115,9 @@ func withOld(t *testing.T, kind string, policy func(string) awsfake.Fault, test 
 		if k.HasPassword(options) {
 			r.Sealed = []byte("0123456789abcdef")
 		}
-		o.apply(state.MoveResource{ID: "slipway-shop-it-a", To: managed.Creating, New: r})
+		o.Must(state.MoveResource{ID: "slipway-shop-it-a", To: managed.Creating, New: r})
 		o.run(15 * time.Minute)
-		o.apply(state.RaiseFormat{To: state.FormatV05})
+		o.FinishUpgrade()
 		o.deploy("")
 		o.sent("")
 		test(o)

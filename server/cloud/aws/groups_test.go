@@ -38,9 +38,9 @@ func newFleet(t *testing.T, seed uint64, group awsfake.Group) *fleet {
 	f := &fleet{rack: newRack(t, seed)}
 	group.Name = "slipway-web"
 	f.cloud.SetGroup(group)
-	f.apply(state.SetGrowth{Pool: "web", Growth: &phases.Growth{Max: 5, Provider: phases.AWS, Group: group.Name, Idle: 10 * time.Minute}})
+	f.Must(state.SetGrowth{Pool: "web", Growth: &phases.Growth{Max: 5, Provider: phases.AWS, Group: group.Name, Idle: 10 * time.Minute}})
 	f.group = f.cloud.AddTargetGroup(group.Name, "instance")
-	f.apply(state.SetTargets{Pool: "web", Groups: []string{f.group}})
+	f.Must(state.SetTargets{Pool: "web", Groups: []string{f.group}})
 	return f
 }
 
@@ -75,12 +75,12 @@ func (f *fleet) live() {
 			if m.Waits || !m.Notice.IsZero() {
 				node.Ending = "AWS ends it"
 			}
-			f.apply(state.RegisterNode{Node: node})
+			f.Must(state.RegisterNode{Node: node})
 		}
 	}
 	for n := range f.View().Nodes() {
 		if !running[n.ID] && n.ID != "n1" && n.Status == api.NodeReady {
-			f.apply(state.SetNodeStatus{Node: n.ID, Status: api.NodeDown, Reason: "no heartbeat"})
+			f.Must(state.SetNodeStatus{Node: n.ID, Status: api.NodeDown, Reason: "no heartbeat"})
 		}
 	}
 }
@@ -162,6 +162,7 @@ func (f *fleet) cloudOf() *state.TargetGroups {
 // the pool needs, and ends the one that the rack has drained. The load balancer sends connections to these machines, and
 // none is cut off.
 func TestGroupNeverHasTwo(t *testing.T) {
+	need.Time(t)
 	need.NoRace(t)
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -218,7 +219,7 @@ func TestGroupDrifts(t *testing.T) {
 		group.Desired = 3 // with one that was a node before, and has the ID of that time
 		f.cloud.SetGroup(group)
 		f.foreign = fmt.Sprintf("i-%017x", f.cloud.Launched())
-		f.apply(state.RegisterNode{Node: api.Node{ID: "n1", Name: "a", BootID: "1", Capacity: api.Amount{CPU: 1000, Memory: api.GiB},
+		f.Must(state.RegisterNode{Node: api.Node{ID: "n1", Name: "a", BootID: "1", Capacity: api.Amount{CPU: 1000, Memory: api.GiB},
 			Attributes: map[string]string{api.AttributeInstance: f.foreign}}})
 		f.wanted = 3
 		f.lead(time.Hour)
@@ -226,8 +227,8 @@ func TestGroupDrifts(t *testing.T) {
 			t.Errorf("beside n1, there are %d machines, AWS runs %d", len(one.Machines), len(f.cloud.Machines()))
 		}
 		f.foreign, f.wanted = "", 2
-		f.apply(state.SetNodeStatus{Node: "n1", Status: api.NodeDown})
-		f.apply(state.RemoveNode{Node: "n1"})
+		f.Must(state.SetNodeStatus{Node: "n1", Status: api.NodeDown})
+		f.Must(state.RemoveNode{Node: "n1"})
 		f.lead(2 * time.Hour)
 		f.has(2)
 
@@ -258,7 +259,7 @@ func TestGroupProblems(t *testing.T) {
 		{"no capacity", awsfake.Group{Max: 5, Full: true}, func(*fleet) {},
 			"the Auto Scaling group slipway-web starts no machine: There is no Spot capacity"},
 		{"missing", awsfake.Group{Max: 1}, func(f *fleet) {
-			f.apply(state.SetGrowth{Pool: "web", Growth: &phases.Growth{Max: 5, Provider: phases.AWS, Group: "other", Idle: time.Minute}})
+			f.Must(state.SetGrowth{Pool: "web", Growth: &phases.Growth{Max: 5, Provider: phases.AWS, Group: "other", Idle: time.Minute}})
 		}, "AWS has no Auto Scaling group other in eu-west-1; create it there"},
 		{"denied", awsfake.Group{Max: 5}, func(f *fleet) { f.cloud.SetFault(always(awsfake.Denied)) }, "give them the rights that `slipway aws policy` prints"},
 		{"throttled", awsfake.Group{Max: 5}, func(f *fleet) { f.cloud.SetFault(always(awsfake.Throttle)) }, "AWS gets too many calls; the rack tries again"},

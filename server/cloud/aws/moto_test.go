@@ -31,7 +31,6 @@ func startAtMoto(t *testing.T) *atMoto {
 	at := managed.Account{Region: awsfake.Region, Endpoint: awsfake.Moto(t), AccessKey: awsfake.AccessKey}
 	m := &atMoto{rack: newRack(t, 1)}
 	m.honest = true
-	m.apply(state.RaiseFormat{To: state.FormatV05})
 	var err error
 	if m.operator, err = open(t.Context(), at, "", awsfake.SecretKey, nil); err == nil {
 		at.Subnets, err = m.operator.defaultSubnets(t.Context())
@@ -44,7 +43,7 @@ func startAtMoto(t *testing.T) *atMoto {
 		Rand: m.random, Now: m.now, Log: slog.New(slog.DiscardHandler)}
 	at.Number, err = cfg.Number(t.Context(), at, awsfake.SecretKey)
 	m.must(nil, err)
-	m.apply(state.SetAccount{Account: at, Secret: []byte(awsfake.SecretKey)})
+	m.Must(state.SetAccount{Account: at, Secret: []byte(awsfake.SecretKey)})
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error)
 	go func() { ended <- Run(ctx, cfg) }()
@@ -82,7 +81,7 @@ func (m *atMoto) await(names string, holds func(*state.ManagedResource) bool) {
 func (m *atMoto) remove(names string) {
 	for name := range strings.FieldsSeq(names) {
 		r := m.record(api.ResourceName(name))
-		m.apply(state.MoveResource{ID: r.ID, From: r.Phase, To: managed.Deleting, Snapshot: "slipway-" + name + "-final"})
+		m.Must(state.MoveResource{ID: r.ID, From: r.Phase, To: managed.Deleting, Snapshot: "slipway-" + name + "-final"})
 	}
 }
 

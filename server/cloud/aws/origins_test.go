@@ -82,7 +82,7 @@ func TestAnImportThatHangsIsOnlyForgotten(t *testing.T) {
 		r.release("R1", map[api.ResourceName]map[string]string{"db": {"type": "rds-postgres", "import": "old"}})
 		r.run(5 * time.Minute)
 		r.release("R2", nil)
-		r.apply(state.MoveResource{ID: "old", From: managed.Creating, To: managed.Deleting})
+		r.Must(state.MoveResource{ID: "old", From: managed.Creating, To: managed.Deleting})
 		r.cloud.SetState("old", "")
 		r.run(20 * time.Minute)
 		if c, _ := r.View().Cloud(); len(c.Resources) > 0 || len(r.cloud.Names()) != 1 {

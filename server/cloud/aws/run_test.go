@@ -20,23 +20,29 @@ import (
 	"slipway/e2e/need"
 	"slipway/e2e/virtual"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // rack is a state whose leader may be killed before and after every command and every call.
 type rack struct {
+	*statetest.Rack
 	t      *testing.T
 	cloud  *awsfake.Cloud
 	chance *rand.Rand
 	now    func() time.Time
 	honest bool // nothing fails any more
 
-	mu    sync.Mutex
-	state *state.State
-	kill  context.CancelFunc
+	mu   sync.Mutex
+	kill context.CancelFunc
 }
 
-func newRack(t *testing.T, seed uint64) *rack {
-	r := &rack{t: t, cloud: awsfake.New(time.Now), chance: rand.New(rand.NewPCG(seed, 0)), state: state.New(), now: time.Now}
+func newRack(t *testing.T, seed uint64) *rack { return newRackWith(t, seed, statetest.Options{}) }
+
+func newRackWith(t *testing.T, seed uint64, o statetest.Options) *rack {
+	r := &rack{t: t, cloud: awsfake.New(time.Now), chance: rand.New(rand.NewPCG(seed, 0)), now: time.Now}
+	o.Settings = state.Rack{Name: "test", ClusterID: "cluster"}
+	o.Clock = func() time.Time { return r.now() }
+	r.Rack = statetest.NewWith(t, o)
 	r.cloud.Fault = func(string) awsfake.Fault {
 		switch {
 		case r.happens(4):
@@ -46,10 +52,8 @@ func newRack(t *testing.T, seed uint64) *rack {
 		}
 		return awsfake.None
 	}
-	r.apply(state.ConfigureRack{Rack: state.Rack{Name: "test", ClusterID: "cluster"}})
-	r.apply(state.RaiseFormat{To: state.FormatOrigins})
-	r.apply(state.SetAccount{Account: managed.Account{Region: awsfake.Region, AccessKey: awsfake.AccessKey, Subnets: []string{"subnet-00000001", "subnet-00000002"}}, Secret: []byte("secret")})
-	r.apply(state.CreateApp{App: api.App{Name: "shop"}})
+	r.Must(state.SetAccount{Account: managed.Account{Region: awsfake.Region, AccessKey: awsfake.AccessKey, Number: awsfake.Number, Subnets: []string{"subnet-00000001", "subnet-00000002"}}, Secret: []byte("secret")})
+	r.Must(state.CreateApp{App: api.App{Name: "shop"}})
 	return r
 }
 
@@ -59,31 +63,14 @@ func (r *rack) happens(percent int) bool {
 	return !r.honest && r.chance.IntN(100) < percent
 }
 
-// apply applies a command of the test.
-func (r *rack) apply(cmd state.Command) {
-	r.t.Helper()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if res := r.state.Apply(r.state.View().Index()+1, state.Entry{At: r.now(), Actor: "ann", Command: cmd}); res.Err != nil {
-		r.t.Fatalf("%s: %v", cmd.Type(), res.Err)
-	}
-}
-
 // release puts a release into force.
 func (r *rack) release(id api.ReleaseID, resources map[api.ResourceName]map[string]string) {
 	r.t.Helper()
-	r.apply(state.CreateRelease{Release: api.Release{ID: id, App: "shop", Managed: resources, Services: []api.ServiceSpec{{Name: "web"}}}})
+	r.Must(state.CreateRelease{Release: api.Release{ID: id, App: "shop", Managed: resources, Services: []api.ServiceSpec{{Name: "web"}}}})
 	d := api.Deployment{ID: "D" + api.DeploymentID(id), App: "shop", Release: id, Status: api.DeployRunning}
-	r.apply(state.CreateDeployment{Deployment: d})
+	r.Must(state.CreateDeployment{Deployment: d})
 	d.Status, d.Ended = api.DeploySucceeded, r.now()
-	r.apply(state.UpdateDeployment{Deployment: d})
-}
-
-// View implements Store.
-func (r *rack) View() *state.View {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.state.View()
+	r.Must(state.UpdateDeployment{Deployment: d})
 }
 
 // Propose implements Store. The leader may be killed before the command is in the log, or before it learns that.
@@ -91,9 +78,7 @@ func (r *rack) Propose(ctx context.Context, e state.Entry) (state.Result, error)
 	if r.dies(ctx) {
 		return state.Result{}, context.Cause(ctx)
 	}
-	r.mu.Lock()
-	res := r.state.Apply(r.state.View().Index()+1, e)
-	r.mu.Unlock()
+	res := r.Apply(e)
 	if r.dies(ctx) {
 		return state.Result{}, context.Cause(ctx)
 	}
@@ -183,6 +168,7 @@ func (r *rack) holds(created int, names ...string) {
 // TestNeverTwoAndNoneForgotten: whenever leaders die, calls fail and answers are lost, there is one of each resource, with
 // a record, and it is deleted only by name.
 func TestNeverTwoAndNoneForgotten(t *testing.T) {
+	need.Time(t)
 	need.NoRace(t)
 	all := map[api.ResourceName]map[string]string{
 		"db": {"type": "rds-postgres"}, "cache": {"type": "elasticache-redis", "encrypted": "true"}, "pages": {"type": "elasticache-memcached"},
@@ -214,7 +200,7 @@ func TestNeverTwoAndNoneForgotten(t *testing.T) {
 				c, _ := r.View().Cloud()
 				for _, name := range []api.ResourceName{"db", "files", "shared"} {
 					one := c.Find(a, name)
-					r.apply(state.MoveResource{ID: one.ID, From: one.Phase, To: managed.Deleting, Snapshot: one.ID + "-final"})
+					r.Must(state.MoveResource{ID: one.ID, From: one.Phase, To: managed.Deleting, Snapshot: one.ID + "-final"})
 				}
 				r.run(40 * time.Minute)
 				r.honest = true

@@ -47,7 +47,7 @@ func TestAddressesOfDeadNodes(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		f := newFleet(t, 1, awsfake.Group{Max: 5})
 		f.honest, f.wanted, f.group = true, 2, f.cloud.AddTargetGroup("slipway-addresses", "ip")
-		f.apply(state.SetTargets{Pool: "web", Groups: []string{f.group}})
+		f.Must(state.SetTargets{Pool: "web", Groups: []string{f.group}})
 		f.lead(10 * time.Minute)
 		f.cloud.Terminate(f.cloud.Machines()[0].ID)
 		f.lead(40 * time.Minute)

@@ -88,13 +88,13 @@ func TestNewValuesRestartServices(t *testing.T) {
 					t.Fatal(err)
 				}
 				a, _ := r.View().App("shop")
-				r.apply(state.SetAccount{Account: managed.Account{Region: awsfake.Region, AccessKey: awsfake.AccessKey, Endpoint: elsewhere}, Secret: []byte("secret")})
-				r.apply(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Sealed: secrets, Services: []api.ServiceSpec{{Name: "web"}, {Name: "worker"}}}})
-				r.apply(state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1", Status: api.DeployRunning}})
+				r.Must(state.SetAccount{Account: managed.Account{Region: awsfake.Region, AccessKey: awsfake.AccessKey, Endpoint: elsewhere}, Secret: []byte("secret")})
+				r.Must(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Sealed: secrets, Services: []api.ServiceSpec{{Name: "web"}, {Name: "worker"}}}})
+				r.Must(state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1", Status: api.DeployRunning}})
 				for _, name := range []api.ServiceName{"web", "worker"} {
-					r.apply(state.SetWant{Key: api.ServiceKey{App: "shop", Service: name}, Want: []api.Want{{Release: "R1", Count: 1}}})
+					r.Must(state.SetWant{Key: api.ServiceKey{App: "shop", Service: name}, Want: []api.Want{{Release: "R1", Count: 1}}})
 				}
-				r.apply(state.PutValues{App: "shop", Born: a.Created, Sealed: []byte(`{"` + text + `": "one", "@ssm:/unused": "old"}`)})
+				r.Must(state.PutValues{App: "shop", Born: a.Created, Sealed: []byte(`{"` + text + `": "one", "@ssm:/unused": "old"}`)})
 
 				r.cloud.SetValue("ssm:/slipway/shop/password", "hidden")
 				r.run(20 * time.Minute)

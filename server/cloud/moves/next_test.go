@@ -6,7 +6,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/managed"
-	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 func TestDataIsCopiedOnlyWhileNothingCanWrite(t *testing.T) {
@@ -43,7 +43,7 @@ func TestARestoredRackDoesNotCopyAgain(t *testing.T) {
 	c := Runner{Epoch: "2-b", Now: time.Now}
 	for _, stage := range []api.AppStage{api.AppPreparing, api.AppStopping, api.AppCopying, api.AppComparing} {
 		op := api.AppOperation{Epoch: "1-a", Stage: stage, Requested: true}
-		err := c.advance(t.Context(), state.New().View(), &api.App{Name: "shop"}, op)
+		err := c.advance(t.Context(), statetest.New(t).View(), &api.App{Name: "shop"}, op)
 		if api.ReasonOf(err) != api.ReasonInterrupted {
 			t.Errorf("%s: %v", stage, err)
 		}

@@ -107,7 +107,7 @@ func (r *Runner) syncBucket(ctx context.Context, v *state.View) error {
 			err = r.upload(ctx, bucket, v.DumpFolders()[0], b, f)
 			f.Close()
 		} else if isGone(err) {
-			err, note.Reason = fmt.Errorf("%s: %w", api.NoCopyLeft, err), v.Stated(api.ReasonNoCopyLeft)
+			err, note.Reason = fmt.Errorf("%s: %w", api.NoCopyLeft, err), api.ReasonNoCopyLeft
 		}
 		if ctx.Err() != nil || r.cfg.Store.View().DumpFolders()[0] != v.DumpFolders()[0] {
 			return ctx.Err()

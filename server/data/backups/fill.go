@@ -48,7 +48,7 @@ func (r *Runner) runRestore(ctx context.Context, record *api.VolumeRecord) error
 			App: record.App, Volume: record.ID, Into: into.Directory, Suffix: api.NewIDs(r.cfg.Rand()).Suffix(),
 		})
 	case begun:
-		err, end.Reason = errors.New(api.LeaderChanged), r.cfg.Store.View().Stated(api.ReasonInterrupted)
+		err, end.Reason = errors.New(api.LeaderChanged), api.ReasonInterrupted
 	case err != nil:
 	case record.Restore.Upgrade != nil:
 		end.Notes, err = r.upgrade(ctx, record)

@@ -9,12 +9,13 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/scheduler"
 )
 
 // room is a rack whose database reserves 100 GiB on n1, and has a backup with a dump of 1 GiB.
 type room struct {
-	*state.State
+	*statetest.Rack
 	t      *testing.T
 	spec   api.ServiceSpec
 	backup api.Backup
@@ -22,48 +23,39 @@ type room struct {
 
 // newRoom returns a rack with a node for each size of disk, in GiB. The database has run, and is not ready.
 func newRoom(t *testing.T, disks ...api.Bytes) *room {
-	r := &room{State: state.New(), t: t}
+	r := &room{Rack: statetest.NewWith(t, statetest.Options{Now: noon}), t: t}
 	r.spec = api.ServiceSpec{
 		Name: "resource-db", Resource: "postgres", Singleton: true, Volumes: []api.Volume{{Name: "data", Path: "/data"}},
 		Scale: api.Scale{Count: 1, Ask: api.Amount{Memory: api.GiB, Disk: 100 * api.GiB}},
 	}
 	r.backup = api.Backup{ID: "K1", App: "shop", Resource: "db", Status: api.BackupRunning, Dump: api.GiB}
-	r.must(state.RaiseFormat{To: state.FormatNewest}, state.CreateApp{App: api.App{Name: "shop"}})
+	r.Must(state.CreateApp{App: api.App{Name: "shop"}})
 	for i, disk := range disks {
 		id := "n" + string(rune('1'+i))
-		r.must(state.RegisterNode{Node: api.Node{ID: api.NodeID(id), Name: id,
+		r.Must(state.RegisterNode{Node: api.Node{ID: api.NodeID(id), Name: id,
 			Capacity: api.Amount{CPU: 4000, Memory: 8 * api.GiB, Disk: disk * api.GiB}}})
 	}
 	k := r.backup.Service()
-	r.must(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{r.spec}}},
+	r.Must(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{r.spec}}},
 		state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}},
 		state.SetWant{Key: k, Want: []api.Want{{Release: "R1", Count: 1}}},
 		state.ApplyPlan{Place: []api.Group{{Key: k, Release: "R1", Ask: r.spec.Scale.Ask, Copies: []api.Copy{{ID: "pdb", Slot: 1, Node: "n1"}}}}},
 		state.PutBackup{Backup: r.backup})
 	r.report(api.StateRunning)
 	r.backup.Status = api.BackupProved
-	r.must(state.PutBackup{Backup: r.backup})
+	r.Must(state.PutBackup{Backup: r.backup})
 	return r
-}
-
-func (r *room) must(commands ...state.Command) {
-	r.t.Helper()
-	for _, c := range commands {
-		if res := r.Apply(r.View().Index()+1, state.Entry{At: noon, Command: c}); res.Err != nil || len(res.Dropped) > 0 {
-			r.t.Fatalf("%s: %v %q", c.Type(), res.Err, res.Dropped)
-		}
-	}
 }
 
 var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
 func (r *room) report(now api.State) *room {
-	r.must(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"pdb": {State: now, Started: noon}}))
+	r.Must(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"pdb": {State: now, Started: noon}}))
 	return r
 }
 
 func (r *room) nearlyFull(node api.NodeID, free api.Bytes) *room {
-	r.must(state.ReportDisk{Node: node, Disk: &api.Disk{Level: api.DiskNearlyFull, Size: 150 * api.GiB, Free: free * api.GiB}})
+	r.Must(state.ReportDisk{Node: node, Disk: &api.Disk{Level: api.DiskNearlyFull, Size: 150 * api.GiB, Free: free * api.GiB}})
 	return r
 }
 
@@ -74,7 +66,7 @@ func (r *room) place(run api.RunSpec) api.NodeID {
 	if run.Restore != "" {
 		p.Ask = fillingAsk(r.View(), r.backup.Service(), &r.spec, 3*r.backup.Dump)
 	}
-	r.must(state.CreateProcess{Process: p})
+	r.Must(state.CreateProcess{Process: p})
 	plan, _ := scheduler.Schedule(r.View(), nil, slices.Collect(r.View().Pending()), scheduler.Input{Now: noon, IDs: api.NewIDs(1)})
 	if len(plan.Assign) == 0 {
 		return ""
@@ -85,7 +77,7 @@ func (r *room) place(run api.RunSpec) api.NodeID {
 // TestARestoreFindsRoom: it goes to a node that can hold the database afterwards, if there is one.
 func TestARestoreFindsRoom(t *testing.T) {
 	cordoned := newRoom(t, 150, 50)
-	cordoned.must(state.UpdateNode{Node: "n1", Cordoned: new(true)})
+	cordoned.Must(state.UpdateNode{Node: "n1", Cordoned: new(true)})
 	for name, c := range map[string]struct {
 		*room
 		want api.NodeID
@@ -125,24 +117,24 @@ func TestAProofFindsRoom(t *testing.T) {
 // TestARestoreKeepsTheNewestData: also if the rack finds out about them while it loads the backup.
 func TestARestoreKeepsTheNewestData(t *testing.T) {
 	r := newRoom(t, 500, 500)
-	r.must(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{
+	r.Must(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{
 		"pdb": {State: api.StateRunning, Started: noon, Health: api.HealthHealthy, Addr: "10.88.0.2"},
 	}))
 	record := func() *api.VolumeRecord { return r.View().VolumesOf(r.backup.Service())[0] }
 	check := func(begun *api.VolumeRecord, want string) {
 		t.Helper()
-		runner := &Runner{cfg: Config{Store: fixedStore{view: r.View()}}}
+		runner := &Runner{cfg: Config{Store: r}}
 		if err := runner.keepsNewest(begun); !strings.HasSuffix(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
-	r.must(state.AddStandby{Database: state.DatabaseOf(record()), Node: "n2", Suffix: "x"})
+	r.Must(state.AddStandby{Database: state.DatabaseOf(record()), Node: "n2", Suffix: "x"})
 	begun := record()
 	check(begun, "<nil>")
-	r.must(state.NoteStandby{Database: state.DatabaseOf(begun), Problem: api.ProblemForgotten})
+	r.Must(state.NoteStandby{Database: state.DatabaseOf(begun), Problem: api.ProblemForgotten})
 	check(begun, "slipway status -a shop")
 	check(record(), "<nil>") // whoever began it was told
-	r.must(state.NoteStandby{Database: state.DatabaseOf(begun), Standby: 2, Problem: api.ProblemNewest})
+	r.Must(state.NoteStandby{Database: state.DatabaseOf(begun), Standby: 2, Problem: api.ProblemNewest})
 	check(record(), "slipway volumes revert db --generation 2 -a shop")
 }
 
@@ -155,14 +147,14 @@ func TestBothHelpersOfABackupShareATurn(t *testing.T) {
 			Ask: api.Amount{Memory: 7 * api.GiB},
 		}
 		if first.Restore == "" {
-			r.must(state.CreateProcess{Process: p})
+			r.Must(state.CreateProcess{Process: p})
 		} else {
-			r.must(state.BeginRestore{Key: p.Key(), Backup: "K1", Suffix: "abcdefghij"})
-			r.must(fills(recordOf(r.View(), p.Key()), p).Create)
+			r.Must(state.BeginRestore{Key: p.Key(), Backup: "K1", Suffix: "abcdefghij"})
+			r.Must(fills(recordOf(r.View(), p.Key()), p).Create)
 		}
 		in := scheduler.Input{Now: noon, IDs: api.NewIDs(1)}
 		plan, _ := scheduler.Schedule(r.View(), nil, slices.Collect(r.View().Pending()), in)
-		r.must(state.ApplyPlan{Assign: plan.Assign})
+		r.Must(state.ApplyPlan{Assign: plan.Assign})
 		if got := r.place(api.RunSpec{Backup: "K1"}); got != want {
 			t.Errorf("beside %s%s: on %q, want %q", first.Backup, first.Restore, got, want)
 		}

@@ -18,24 +18,9 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	buckets "slipway/server/blobs/bucket"
 )
-
-// memory is a store with a single replica, in memory.
-type memory struct {
-	*state.State
-	index uint64
-}
-
-func (m *memory) Propose(_ context.Context, e state.Entry) (state.Result, error) {
-	m.index++
-	return m.Apply(m.index, e), nil
-}
-
-func (m *memory) Next(ctx context.Context, _ uint64) (*state.View, error) {
-	<-ctx.Done()
-	return nil, ctx.Err()
-}
 
 // disk keeps objects in a directory.
 type disk string
@@ -92,23 +77,18 @@ func (p *fakeBucket) Advise(context.Context) []string { return nil }
 
 // TestLeftoversWithAKeyThatMayNotDelete: a refused deletion is no error that would delay uploads, and is tried again later.
 func TestLeftoversWithAKeyThatMayNotDelete(t *testing.T) {
-	store, now := &memory{State: state.New()}, time.Now()
+	store := statetest.NewWith(t, statetest.Options{Now: time.Now()})
 	bucket := &fakeBucket{fault: buckets.ErrDeleteDenied}
-	r := New(Config{Store: store, Now: func() time.Time { return now },
+	r := New(Config{Store: store, Now: func() time.Time { return store.Now },
 		Bucket: func(*state.BackupStore) (Bucket, error) { return bucket, nil }})
 	at := state.BackupStore{Endpoint: "https://s3.test", Bucket: "backups", AccessKey: "ann", Sealed: []byte("s")}
-	for _, cmd := range []state.Command{state.RaiseFormat{To: state.FormatNewest}, state.PutBackupStore{Store: at},
-		state.StoreBackup{Name: "shop/db/K1", Elsewhere: at.URL()}} {
-		if res, _ := store.Propose(t.Context(), state.Entry{At: now, Command: cmd}); res.Err != nil {
-			t.Fatal(res.Err)
-		}
-	}
+	store.Must(state.PutBackupStore{Store: at}, state.StoreBackup{Name: "shop/db/K1", Elsewhere: at.URL()})
 	for round, want := range []int{1, 1, 0} {
 		err := r.syncBucket(t.Context(), store.View())
 		if left := slices.Collect(store.View().Leftovers()); err != nil || len(left) != want {
 			t.Errorf("round %d leaves %d files, want %d: %v", round, len(left), want, err)
 		}
-		bucket.fault, now = nil, now.Add(deniedWait*2/3)
+		bucket.fault, store.Now = nil, store.Now.Add(deniedWait*2/3)
 	}
 }
 
@@ -116,29 +96,21 @@ func TestLeftoversWithAKeyThatMayNotDelete(t *testing.T) {
 // it is read from the bucket. When the rack removes it, it is removed there too.
 func TestStore(t *testing.T) {
 	ctx := t.Context()
-	store, objects, bucket := &memory{State: state.New()}, disk(t.TempDir()), &fakeBucket{files: map[string][]byte{}}
+	store, objects, bucket := statetest.NewWith(t, statetest.Options{Clock: time.Now}), disk(t.TempDir()), &fakeBucket{files: map[string][]byte{}}
 	r := New(Config{
 		Store: store, Objects: objects, Now: time.Now, Log: slog.New(slog.DiscardHandler),
 		Bucket: func(*state.BackupStore) (Bucket, error) { return bucket, nil },
 	})
-	do := func(cmd state.Command) {
-		t.Helper()
-		if res, _ := store.Propose(ctx, state.Entry{At: time.Now(), Actor: "ann", Command: cmd}); res.Err != nil {
-			t.Fatalf("%s: %v", cmd.Type(), res.Err)
-		}
-	}
 	digest, _, err := objects.Put(ctx, strings.NewReader("an archive"), 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	b := api.Backup{ID: "K1", App: "shop", Resource: "db", Status: api.BackupRunning}
-	do(state.RaiseFormat{To: state.FormatNewest})
-	do(state.ConfigureRack{Rack: state.Rack{Name: "test", ClusterID: "c1"}})
-	do(state.CreateApp{App: api.App{Name: "shop"}})
-	do(state.PutBackup{Backup: b})
+	store.Must(state.CreateApp{App: api.App{Name: "shop"}})
+	store.Must(state.PutBackup{Backup: b})
 	b.Status, b.Digest = api.BackupProved, digest
-	do(state.PutBackup{Backup: b})
-	do(state.PutBackupStore{Store: state.BackupStore{Endpoint: "https://s3.test", Bucket: "backups", AccessKey: "ann", Sealed: []byte("s")}})
+	store.Must(state.PutBackup{Backup: b})
+	store.Must(state.PutBackupStore{Store: state.BackupStore{Endpoint: "https://s3.test", Bucket: "backups", AccessKey: "ann", Sealed: []byte("s")}})
 	now := func() *api.Backup { return store.View().Backups("shop", "")[0] }
 
 	bucket.fault = errors.New("the bucket does not answer")
@@ -168,9 +140,9 @@ func TestStore(t *testing.T) {
 
 	// A newer backup that no server has any more does not keep the others out of the bucket.
 	for _, one := range []api.Backup{{ID: "K2", Digest: digest}, {ID: "K3", Digest: "sha256:gone", Created: time.Now()}} {
-		do(state.PutBackup{Backup: api.Backup{ID: one.ID, App: "shop", Resource: "db", Status: api.BackupRunning, Created: one.Created}})
+		store.Must(state.PutBackup{Backup: api.Backup{ID: one.ID, App: "shop", Resource: "db", Status: api.BackupRunning, Created: one.Created}})
 		one.App, one.Resource, one.Status = "shop", "db", api.BackupProved
-		do(state.PutBackup{Backup: one})
+		store.Must(state.PutBackup{Backup: one})
 	}
 	err = r.syncBucket(ctx, store.View())
 	for _, b := range store.View().Backups("shop", "") {
@@ -178,10 +150,10 @@ func TestStore(t *testing.T) {
 			t.Errorf("with a backup that is lost, %s is %+v: %v", b.ID, b, err)
 		}
 	}
-	do(state.DropBackup{App: "shop", Backup: "K2"})
-	do(state.DropBackup{App: "shop", Backup: "K3"})
+	store.Must(state.DropBackup{App: "shop", Backup: "K2"})
+	store.Must(state.DropBackup{App: "shop", Backup: "K3"})
 
-	do(state.DropBackup{App: "shop", Backup: "K1"})
+	store.Must(state.DropBackup{App: "shop", Backup: "K1"})
 	if err := r.syncBucket(ctx, store.View()); err != nil || len(bucket.files) > 0 || len(slices.Collect(store.View().Leftovers())) > 0 {
 		t.Errorf("after the rack forgot it the bucket has %d files: %v", len(bucket.files), err)
 	}
@@ -191,33 +163,25 @@ func TestStore(t *testing.T) {
 // alone. It copies the backups of deleted apps too, and tells an error that may pass from a backup that is gone.
 func TestACopyTakesAllDumpsAlong(t *testing.T) {
 	const old, url = "c1/shop/resource-db/K1", "https://s3.test/backups"
-	ctx, store := t.Context(), &memory{State: state.New()}
+	ctx, store := t.Context(), statetest.NewWith(t, statetest.Options{Clock: time.Now})
 	bucket := &fakeBucket{files: map[string][]byte{old: []byte("dump"), "c1/shop/resource-db/K0": []byte("older")}}
 	r := New(Config{
 		Store: store, Objects: disk(t.TempDir()), Epoch: "2-b", Now: time.Now, Log: slog.New(slog.DiscardHandler),
 		Bucket: func(*state.BackupStore) (Bucket, error) { return bucket, nil },
 	})
-	do := func(commands ...state.Command) {
-		t.Helper()
-		for _, cmd := range commands {
-			if res, _ := store.Propose(ctx, state.Entry{At: time.Now(), Command: cmd}); res.Err != nil {
-				t.Fatalf("%s: %v", cmd.Type(), res.Err)
-			}
-		}
-	}
 	sum := sha256.Sum256([]byte("dump"))
 	b := api.Backup{ID: "K1", App: "shop", Resource: "db", Status: api.BackupRunning}
-	do(state.RaiseFormat{To: state.FormatNewest}, state.ConfigureRack{Rack: state.Rack{Name: "test", ClusterID: "c1"}},
+	store.Must(
 		state.PutBackupStore{Store: state.BackupStore{Endpoint: "https://s3.test", Bucket: "backups", AccessKey: "ann", Sealed: []byte("s")}},
 		state.CreateApp{App: api.App{Name: "shop"}}, state.CreateRelease{Release: api.Release{ID: "R1", App: "shop"}},
 		state.PutBackup{Backup: b}, state.StoreBackup{Name: "shop/resource-db/K0", Elsewhere: url}) // a leftover
 	b.Status, b.Digest, b.Elsewhere = api.BackupProved, "sha256:"+hex.EncodeToString(sum[:]), url
-	do(state.PutBackup{Backup: b}, state.DeleteApp{App: "shop"}, state.Reap{Apps: []api.AppName{"shop"}})
+	store.Must(state.PutBackup{Backup: b}, state.DeleteApp{App: "shop"}, state.Reap{Apps: []api.AppName{"shop"}})
 	deleted := func() *state.DeletedApp { return slices.Collect(store.View().DeletedApps())[0] }
 	if err := r.syncBucket(ctx, store.View()); err != nil || len(bucket.files) != 2 {
 		t.Fatalf("before its life, %d files are left: %v", len(bucket.files), err)
 	}
-	do(state.BeginLife{ID: "copy", Epoch: "2-b"})
+	store.Must(state.BeginLife{ID: "copy", Epoch: "2-b"})
 	for _, c := range []struct {
 		fault error
 		gone  bool
@@ -233,7 +197,7 @@ func TestACopyTakesAllDumpsAlong(t *testing.T) {
 		deleted().Backups[0].Elsewhere != url {
 		t.Fatalf("the bucket has %q: %v", bucket.files, err)
 	}
-	do(state.PurgeApp{ID: deleted().ID})
+	store.Must(state.PurgeApp{ID: deleted().ID})
 	if err := r.syncBucket(ctx, store.View()); err != nil || len(bucket.files) != 2 || bucket.files[old] == nil {
 		t.Errorf("after the purge, the bucket has %q: %v", bucket.files, err)
 	}

@@ -13,7 +13,7 @@ func TestAStatusFromTheFutureSuspendsNothing(t *testing.T) {
 	m, now := newMemory(t), time.Now()
 	future := now.AddDate(1, 0, 0)
 	life := m.View().Recovery().Life
-	m.must(state.NoteBucket{Life: life.ID, Status: api.BucketStatus{At: future, State: future, Checked: future}})
+	m.Must(state.NoteBucket{Life: life.ID, Status: api.BucketStatus{At: future, State: future, Checked: future}})
 	files, err := vault.Open(t.TempDir())
 	if err != nil {
 		t.Fatal(err)

@@ -10,16 +10,12 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // memory is a store with a single replica, whose app has a database and a service with a volume.
 type memory struct {
-	*state.State
-	t *testing.T
-}
-
-func (m memory) Propose(_ context.Context, e state.Entry) (state.Result, error) {
-	return m.Apply(m.View().Index()+1, e), nil
+	*statetest.Rack
 }
 
 func (memory) Next(ctx context.Context, _ uint64) (*state.View, error) {
@@ -31,22 +27,14 @@ func (memory) Export(_ context.Context, w io.Writer, v *state.View, _ map[string
 	return v.Encode(w)
 }
 
-func (m memory) must(commands ...state.Command) {
-	m.t.Helper()
-	for _, cmd := range commands {
-		if res, _ := m.Propose(m.t.Context(), state.Entry{At: time.Now(), Command: cmd}); res.Err != nil || res.Dropped != nil {
-			m.t.Fatalf("%s: %v %q", cmd.Type(), res.Err, res.Dropped)
-		}
-	}
-}
-
 func node(id api.NodeID) state.RegisterNode {
 	return state.RegisterNode{Node: api.Node{ID: id, Name: string(id), Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}}
 }
 
 func newMemory(t *testing.T) memory {
-	m, data := memory{state.New(), t}, []api.Volume{{Name: "data", Path: "/data"}}
-	m.must(state.RaiseFormat{To: state.FormatNewest}, state.ConfigureRack{Rack: state.Rack{Name: "main", ClusterID: "c1"}},
+	o := statetest.Options{Settings: state.Rack{Name: "main", ClusterID: "c1"}, Clock: time.Now}
+	m, data := memory{statetest.NewWith(t, o)}, []api.Volume{{Name: "data", Path: "/data"}}
+	m.Must(
 		state.PutBackupStore{Store: state.BackupStore{Endpoint: "https://s3.test", Bucket: "b", AccessKey: "a", Sealed: []byte("s")}},
 		state.BeginLife{ID: "first", Epoch: "1-a"}, node("old"), state.CreateApp{App: api.App{Name: "shop"}},
 		state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{
@@ -56,7 +44,7 @@ func newMemory(t *testing.T) memory {
 		state.UpdateDeployment{Deployment: api.Deployment{ID: "D1", Status: api.DeploySucceeded, Receipt: &api.Receipt{Verified: true}}})
 	for id, service := range map[api.ProcessID]api.ServiceName{"pdb": "resource-db", "pweb": "web"} {
 		k := api.ServiceKey{App: "shop", Service: service}
-		m.must(state.SetWant{Key: k, Want: []api.Want{{Release: "R1", Count: 1}}},
+		m.Must(state.SetWant{Key: k, Want: []api.Want{{Release: "R1", Count: 1}}},
 			state.ApplyPlan{Place: []api.Group{{Key: k, Release: "R1", Copies: []api.Copy{{ID: id, Node: "old", Slot: 1}}}}},
 			state.Reporting("old", map[api.ProcessID]api.ProcessStatus{
 				id: {State: api.StateRunning, Started: time.Now(), Health: api.HealthHealthy}}))
@@ -67,10 +55,10 @@ func newMemory(t *testing.T) memory {
 // backUp adds a proved backup of the database.
 func (m memory) backUp(id api.BackupID, age time.Duration, stored bool) {
 	b := api.Backup{ID: id, App: "shop", Resource: "db", Status: api.BackupRunning, Created: time.Now().Add(-age)}
-	m.must(state.PutBackup{Backup: b})
+	m.Must(state.PutBackup{Backup: b})
 	b.Status, b.Ended, b.Digest = api.BackupProved, b.Created, "d"
-	if m.must(state.PutBackup{Backup: b}); stored {
-		m.must(state.StoreBackup{Name: state.BackupName(&b), Elsewhere: "https://s3.test/b"})
+	if m.Must(state.PutBackup{Backup: b}); stored {
+		m.Must(state.StoreBackup{Name: state.BackupName(&b), Elsewhere: "https://s3.test/b"})
 	}
 }
 
@@ -80,7 +68,7 @@ func TestComebacks(t *testing.T) {
 	m := newMemory(t)
 	m.backUp("KOLD", 2*time.Hour, true)
 	m.backUp("KNEW", time.Hour, true)
-	m.must(state.BeginLife{ID: "second", Epoch: "2-b"}, state.BeginComeback{})
+	m.Must(state.BeginLife{ID: "second", Epoch: "2-b"}, state.BeginComeback{})
 	seed := uint64(0)
 	k := New(Config{Store: m, Rand: func() uint64 { seed++; return seed }, Log: slog.New(slog.DiscardHandler)})
 	advance := func() {
@@ -95,7 +83,7 @@ func TestComebacks(t *testing.T) {
 	if advance(); len(m.View().Recovery().Comebacks[0].Attempts) > 0 || !m.View().Removed("old") {
 		t.Fatalf("without a node: %+v", m.View().Recovery().Comebacks)
 	}
-	m.must(node("new"))
+	m.Must(node("new"))
 	for _, want := range []api.BackupID{"KNEW", "KNEW", "KOLD", "KOLD"} {
 		advance()
 		advance() // it waits for the result
@@ -103,7 +91,7 @@ func TestComebacks(t *testing.T) {
 		if !r.Restoring() || r.Restore.Backup != want {
 			t.Fatalf("instead of %s: %+v", want, r.Restore)
 		}
-		m.must(state.EndRestore{App: "shop", Volume: r.ID, Generation: r.Restore.Into.Number, Failure: "it is damaged"})
+		m.Must(state.EndRestore{App: "shop", Volume: r.ID, Generation: r.Restore.Into.Number, Failure: "it is damaged"})
 	}
 	advance()
 	for i, want := range []string{"none of its backups could be restored", "the bucket has no backup of it"} {

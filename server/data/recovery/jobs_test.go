@@ -18,9 +18,9 @@ func TestOpenJobsComeBackEnded(t *testing.T) {
 	create := func(id, after api.JobID, spec api.JobSpec, running ...api.ProcessID) {
 		j := state.NewJob(id, "shop", spec, &api.ServiceSpec{Name: "work"})
 		j.Release, j.After = "R1", after
-		m.must(state.CreateJob{Job: j})
+		m.Must(state.CreateJob{Job: j})
 		for _, p := range running {
-			m.must(state.StartTasks{Job: id, On: []api.Assign{{Process: p, Node: "old"}}})
+			m.Must(state.StartTasks{Job: id, On: []api.Assign{{Process: p, Node: "old"}}})
 		}
 	}
 	create("JHALF", "", api.JobSpec{Tasks: 4}, "pa", "pb")
@@ -30,11 +30,11 @@ func TestOpenJobsComeBackEnded(t *testing.T) {
 	create("JWAITS", "", api.JobSpec{})
 	create("JAFTERHALF", "JHALF", api.JobSpec{})
 	create("JAFTERWAITS", "JWAITS", api.JobSpec{})
-	m.must(state.StopJob{Job: "JSTOPS", Result: api.JobCancelled},
+	m.Must(state.StopJob{Job: "JSTOPS", Result: api.JobCancelled},
 		state.Reporting("old", map[api.ProcessID]api.ProcessStatus{"pa": {State: api.StateExited}, "pd": {State: api.StateExited}}))
 
 	store, _ := m.View().BackupStore()
-	f := &Found{Exported: raftstore.Exported{State: m.State}, at: place{openBucket(t, web.URL, "", "secret"), "c1", "first"}}
+	f := &Found{Exported: raftstore.Exported{State: m.State()}, at: place{openBucket(t, web.URL, "", "secret"), "c1", "first"}}
 	if err := f.Begin(t.Context(), *store, "2-b", 1, false); err != nil || len(f.Notes) > 0 {
 		t.Fatalf("%v, %q", err, f.Notes)
 	}
@@ -51,9 +51,9 @@ func TestOpenJobsComeBackEnded(t *testing.T) {
 		t.Errorf("a task with rerun: false: %+v", failures)
 	}
 
-	m.must(node("new"), state.RetryJob{Job: "JHALF"})
+	m.Must(node("new"), state.RetryJob{Job: "JHALF"})
 	if j := job("JHALF"); j.Todo.String() != "1-3" || j.Counts.Succeeded != 1 {
 		t.Errorf("a retry runs %s, after %+v", j.Todo, j.Counts)
 	}
-	m.must(state.StartTasks{Job: "JHALF", On: []api.Assign{{Process: "pf", Node: "new"}}})
+	m.Must(state.StartTasks{Job: "JHALF", On: []api.Assign{{Process: "pf", Node: "new"}}})
 }

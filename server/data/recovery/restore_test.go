@@ -15,13 +15,13 @@ import (
 
 // backUpApp makes a backup of the whole app. It runs on unless done is set.
 func (m memory) backUpApp(done bool) {
-	m.must(state.SetReady{Ready: []api.ProcessID{"pdb"}},
+	m.Must(state.SetReady{Ready: []api.ProcessID{"pdb"}},
 		state.BeginAppBackup{App: "shop", Set: api.BackupSet{ID: "KSET"}, Parts: []api.BackupID{"KDB", "KWEB"}})
 	if done {
 		b, files := *m.View().Backups("shop", "")[0], m.View().Volumes("shop")[1].Backups[0]
 		b.Status, b.Digest, files.Status = api.BackupProved, "d", api.BackupProved
 		files.Volumes, files.Paths = []string{"data"}, []string{"/data"}
-		m.must(state.PutBackup{Backup: b}, state.EndVolumeBackup{App: "shop", Volume: m.View().Volumes("shop")[1].ID, Backup: files})
+		m.Must(state.PutBackup{Backup: b}, state.EndVolumeBackup{App: "shop", Volume: m.View().Volumes("shop")[1].ID, Backup: files})
 	}
 }
 
@@ -34,28 +34,28 @@ func TestWhateverWasInProgress(t *testing.T) {
 		"the upload of such a part": func(m memory) { m.backUpApp(true) },
 		"a restore of two databases": func(m memory) {
 			data := []api.Volume{{Name: "data", Path: "/data"}}
-			m.must(state.CreateApp{App: api.App{Name: "two"}}, state.CreateRelease{Release: api.Release{ID: "R2", App: "two",
+			m.Must(state.CreateApp{App: api.App{Name: "two"}}, state.CreateRelease{Release: api.Release{ID: "R2", App: "two",
 				Services: []api.ServiceSpec{{Name: "resource-a", Resource: "redis", Singleton: true, Volumes: data},
 					{Name: "resource-b", Resource: "redis", Singleton: true, Volumes: data}}}},
 				state.CreateDeployment{Deployment: api.Deployment{ID: "D2", App: "two", Release: "R2"}})
 			for _, r := range []api.ResourceName{"a", "b"} {
 				b := api.Backup{ID: api.BackupID("K" + r), App: "two", Resource: r, Type: "redis", Status: api.BackupRunning,
 					Set: &api.BackupSet{ID: "KSET", Parts: 2}}
-				m.must(state.PutBackup{Backup: b})
+				m.Must(state.PutBackup{Backup: b})
 				b.Status = api.BackupProved
-				m.must(state.PutBackup{Backup: b})
+				m.Must(state.PutBackup{Backup: b})
 			}
-			m.must(state.BeginAppRestore{App: "two", From: "two", Backup: "KSET", Suffixes: []string{"a", "b"}})
+			m.Must(state.BeginAppRestore{App: "two", From: "two", Backup: "KSET", Suffixes: []string{"a", "b"}})
 		},
 		"a move": func(m memory) {
-			m.must(node("other"), state.BeginMove{App: "shop", Volume: m.View().Volumes("shop")[0].ID, Suffix: "m"})
+			m.Must(node("other"), state.BeginMove{App: "shop", Volume: m.View().Volumes("shop")[0].ID, Suffix: "m"})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newMemory(t)
 			prepare(m)
 			store, _ := m.View().BackupStore()
-			f := &Found{Exported: raftstore.Exported{State: m.State}, at: place{openBucket(t, web.URL, "", "secret"), "c1", "first"}}
+			f := &Found{Exported: raftstore.Exported{State: m.State()}, at: place{openBucket(t, web.URL, "", "secret"), "c1", "first"}}
 			if err := f.Begin(t.Context(), *store, "2-b", 1, false); err != nil || len(f.Notes) > 0 {
 				t.Fatalf("%v, %q", err, f.Notes)
 			}
@@ -118,7 +118,7 @@ func TestOrderOfSources(t *testing.T) {
 func TestALifeWaitsForItsDumps(t *testing.T) {
 	m := newMemory(t)
 	m.backUp("K1", time.Hour, true)
-	m.must(state.BeginLife{ID: "second", Epoch: "2-b"}, state.BeginComeback{}, state.DeleteApp{App: "shop"},
+	m.Must(state.BeginLife{ID: "second", Epoch: "2-b"}, state.BeginComeback{}, state.DeleteApp{App: "shop"},
 		state.Reap{Processes: []api.ProcessID{"pdb", "pweb"}, Apps: []api.AppName{"shop"}})
 	if _, exists := m.View().App("shop"); exists {
 		t.Fatal("the app was not deleted")
@@ -127,7 +127,7 @@ func TestALifeWaitsForItsDumps(t *testing.T) {
 		{}: true, {Problem: "no answer"}: true, {Problem: api.NoCopyLeft + ": gone"}: false, {Elsewhere: "https://s3.test/b"}: false,
 	} {
 		note.Name = "shop/resource-db/K1"
-		if m.must(note); lacksDumps(m.View(), m.View().Recovery().Life) != want {
+		if m.Must(note); lacksDumps(m.View(), m.View().Recovery().Life) != want {
 			t.Errorf("after %+v, it waits: %t", note, !want)
 		}
 	}

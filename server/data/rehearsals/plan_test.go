@@ -9,33 +9,25 @@ import (
 	"slipway/api"
 	"slipway/manifest"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
 // world is the state of a rack with the app shop, and the app pg, which is a shared database.
 type world struct {
-	*state.State
+	*statetest.Rack
 	t       *testing.T
 	secrets map[api.ReleaseID]api.ReleaseSecrets
 }
 
 func newWorld(t *testing.T) *world {
-	w := &world{State: state.New(), t: t, secrets: map[api.ReleaseID]api.ReleaseSecrets{}}
-	w.must(state.RaiseFormat{To: state.FormatNewest}, state.CreateApp{App: api.App{Name: "shop"}},
+	w := &world{Rack: statetest.NewWith(t, statetest.Options{Now: noon}), t: t, secrets: map[api.ReleaseID]api.ReleaseSecrets{}}
+	w.Must(state.CreateApp{App: api.App{Name: "shop"}},
 		state.CreateApp{App: api.App{Name: "pg"}})
 	w.release("pg", "R0", "resources: {pg: {type: postgres}}", nil)
-	w.must(state.CreateDeployment{Deployment: api.Deployment{ID: "D0", App: "pg", Release: "R0"}})
+	w.Must(state.CreateDeployment{Deployment: api.Deployment{ID: "D0", App: "pg", Release: "R0"}})
 	return w
-}
-
-func (w *world) must(commands ...state.Command) {
-	w.t.Helper()
-	for _, c := range commands {
-		if res := w.Apply(w.View().Index()+1, state.Entry{At: noon, Command: c}); res.Err != nil {
-			w.t.Fatalf("%s: %v", c.Type(), res.Err)
-		}
-	}
 }
 
 func (w *world) release(app api.AppName, id api.ReleaseID, text string, env map[string]string) *opened {
@@ -45,7 +37,7 @@ func (w *world) release(app api.AppName, id api.ReleaseID, text string, env map[
 		w.t.Fatal(err)
 	}
 	r := api.Release{ID: id, App: app, Build: api.BuildID("B" + id), Services: m.Specs(), Managed: m.Managed()}
-	w.must(state.CreateRelease{Release: r})
+	w.Must(state.CreateRelease{Release: r})
 	w.secrets[id] = m.Secrets(env)
 	return &opened{Release: &r, secrets: w.secrets[id]}
 }

@@ -41,7 +41,7 @@ func newStage(t *testing.T, memory api.Bytes) *stage {
 		"services: {web: {image: a, port: 80, resources: [db], hooks: {before-promote: migrate, rehearse: true}}}"
 	s.release("shop", "R1", text, nil)
 	s.release("shop", "R2", text, nil)
-	s.must(state.RegisterNode{Node: api.Node{ID: "n1", Name: "n1", Pool: api.DefaultPool,
+	s.Must(state.RegisterNode{Node: api.Node{ID: "n1", Name: "n1", Pool: api.DefaultPool,
 		Capacity: api.Amount{CPU: 4000, Memory: memory, Disk: api.GiB}}},
 		state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1", Hooked: true}},
 		state.UpdateDeployment{Deployment: api.Deployment{ID: "D1", Status: api.DeploySucceeded}},
@@ -53,25 +53,25 @@ func newStage(t *testing.T, memory api.Bytes) *stage {
 func (s *stage) View() *state.View {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.State.View()
+	return s.Rack.View()
 }
 
 // Propose applies a command, and all that the scheduler and the node would do then.
 func (s *stage) Propose(_ context.Context, e state.Entry) (state.Result, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	res := s.Apply(s.State.View().Index()+1, e)
-	v := s.State.View()
+	res := s.Apply(e)
+	v := s.Rack.View()
 	plan, _ := scheduler.Schedule(v, nil, slices.Collect(v.Pending()), scheduler.Input{Now: noon, IDs: api.NewIDs(1)})
-	s.must(state.ApplyPlan{Assign: plan.Assign, Pending: plan.Pending})
-	placed := slices.Collect(s.State.View().ProcessesOn("n1"))
+	s.Must(state.ApplyPlan{Assign: plan.Assign, Pending: plan.Pending})
+	placed := slices.Collect(s.Rack.View().ProcessesOn("n1"))
 	s.migrated = s.migrated || slices.ContainsFunc(placed, func(p *api.Process) bool { return p.Rehearses() == api.RehearsesHook })
 	for _, p := range placed {
 		status := exited
 		if p.Desired == api.DesiredRun {
 			status = s.plays(p.Rehearses(), s.migrated)
 		}
-		s.must(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{p.ID: status}))
+		s.Must(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{p.ID: status}))
 	}
 	close(s.changed)
 	s.changed = make(chan struct{})
@@ -81,7 +81,7 @@ func (s *stage) Propose(_ context.Context, e state.Entry) (state.Result, error) 
 func (s *stage) Next(ctx context.Context, after uint64) (*state.View, error) {
 	for {
 		s.mu.Lock()
-		v, changed := s.State.View(), s.changed
+		v, changed := s.Rack.View(), s.changed
 		s.mu.Unlock()
 		if v.Index() > after {
 			return v, ctx.Err()

@@ -79,7 +79,7 @@ func TestUnusedFilesGoAfterSomeHours(t *testing.T) {
 	r.equals(want)
 
 	before := r.vault.size()
-	r.must(state.DeleteApp{App: web.App}, state.Reap{Apps: []api.AppName{web.App}})
+	r.Must(state.DeleteApp{App: web.App}, state.Reap{Apps: []api.AppName{web.App}})
 	if r.sweepAt(unusedFor, r.sweepAt(0, nil)); r.vault.size() != before {
 		t.Errorf("the backups of a deleted app have gone from %s to %s", before, r.vault.size())
 	}
@@ -88,7 +88,7 @@ func TestUnusedFilesGoAfterSomeHours(t *testing.T) {
 	for range deleted.Directories() {
 		purge.Processes = append(purge.Processes, ids().Process())
 	}
-	r.must(purge)
+	r.Must(purge)
 	if r.sweepAt(unusedFor, r.sweepAt(0, nil)); r.vault.size() != 0 {
 		t.Errorf("after the app, the vault has %s", r.vault.size())
 	}
@@ -102,17 +102,15 @@ func TestAnOlderStateFindsNewerBackups(t *testing.T) {
 	stop := r.lead()
 	r.backUp(api.BackupProved)
 	deleted := r.backUp(api.BackupProved)
-	r.must(state.DropVolumeBackup{App: web.App, Volume: r.record().ID, Backup: deleted.ID})
+	r.Must(state.DropVolumeBackup{App: web.App, Volume: r.record().ID, Backup: deleted.ID})
 	var snapshot bytes.Buffer
 	r.check(r.View().Encode(&snapshot))
 	r.write("late", []byte("precious"))
 	want := picture(t, r.data())
 	newest := r.backUp(api.BackupProved)
 	stop()
-	older, err := state.Decode(&snapshot)
-	r.check(err)
-	r.state = older
-	r.must(state.SetNodeStatus{Node: "n1", Status: api.NodeDown}, state.RestoreNewest(r.record(), "back"))
+	r.Restore(&snapshot)
+	r.Must(state.SetNodeStatus{Node: "n1", Status: api.NodeDown}, state.RestoreNewest(r.record(), "back"))
 	r.lead()
 	if now := r.do(state.SetWant{Key: web}); now.Current.Backup != newest.ID || now.Backup(deleted.ID) != nil {
 		t.Fatalf("want %s and not %s: %+v, %+v", newest.ID, deleted.ID, now, now.Restore)
@@ -220,6 +218,7 @@ func suspend(p *os.Process) (thaw func() error) {
 }
 
 func TestSQLiteIsWholeUnderWrites(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	for _, mode := range []string{"delete", "wal"} {
 		t.Run(mode, func(t *testing.T) {

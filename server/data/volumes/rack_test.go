@@ -21,6 +21,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/blobs/vault"
 	"slipway/server/data/helper"
 	"slipway/server/term"
@@ -31,15 +32,14 @@ var web = api.ServiceKey{App: "shop", Service: "web"}
 // rack has a real state and the real code of two agents on real directories. The service web has its volume on n1, and no
 // process in the state.
 type rack struct {
+	*statetest.Rack
 	t     *testing.T
 	dir   string
 	nodes map[api.NodeID]*files.Node
 	vault *memoryVault
 	cfg   Config
 
-	mu      sync.Mutex
-	state   *state.State
-	changed chan struct{}
+	mu sync.Mutex
 	// starting is for how many more looks of the agent its process does not run yet.
 	starting atomic.Int32
 	// freeze, if set, freezes the one process that has the volume. before is called for each command of the leader.
@@ -48,16 +48,16 @@ type rack struct {
 }
 
 func newRack(t *testing.T) *rack {
-	r := &rack{t: t, dir: t.TempDir(), nodes: map[api.NodeID]*files.Node{}, state: state.New(), changed: make(chan struct{}),
+	r := &rack{Rack: statetest.NewWith(t, statetest.Options{Clock: time.Now}), t: t, dir: t.TempDir(), nodes: map[api.NodeID]*files.Node{},
 		vault: &memoryVault{files: map[string][]byte{}, free: 100 * api.GiB}}
 	r.cfg = Config{Store: r, Agents: r, Vault: r.vault, Rand: rand.Uint64, Now: time.Now, Log: slog.New(slog.DiscardHandler)}
-	r.must(state.RaiseFormat{To: state.FormatVolumes}, state.CreateApp{App: api.App{Name: web.App}})
+	r.Must(state.CreateApp{App: api.App{Name: web.App}})
 	for _, id := range []api.NodeID{"n1", "n2"} {
-		r.must(state.RegisterNode{Node: api.Node{ID: id, Name: string(id), Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
+		r.Must(state.RegisterNode{Node: api.Node{ID: id, Name: string(id), Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
 		r.agent(id, 0)
 	}
 	spec := api.ServiceSpec{Name: web.Service, Backups: 2, Volumes: []api.Volume{{Name: "data", Path: "/data"}}}
-	r.must(state.CreateRelease{Release: api.Release{ID: "R1", App: web.App, Services: []api.ServiceSpec{spec}}},
+	r.Must(state.CreateRelease{Release: api.Release{ID: "R1", App: web.App, Services: []api.ServiceSpec{spec}}},
 		state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: web.App, Release: "R1"}},
 		state.UpdateDeployment{Deployment: api.Deployment{ID: "D1", Status: api.DeploySucceeded, Receipt: &api.Receipt{Verified: true}}},
 		state.SetWant{Key: web, Want: []api.Want{{Release: "R1", Count: 1}}},
@@ -98,50 +98,11 @@ func (r *rack) check(err error) {
 	}
 }
 
-func (r *rack) must(commands ...state.Command) {
-	r.t.Helper()
-	for _, cmd := range commands {
-		if res := r.apply(state.Entry{At: time.Now(), Actor: "ann", Command: cmd}); res.Err != nil || len(res.Dropped) > 0 {
-			r.t.Fatalf("%s: %v %q", cmd.Type(), res.Err, res.Dropped)
-		}
-	}
-}
-
-func (r *rack) apply(e state.Entry) state.Result {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	close(r.changed)
-	r.changed = make(chan struct{})
-	return r.state.Apply(r.state.View().Index()+1, e)
-}
-
 func (r *rack) Propose(_ context.Context, e state.Entry) (state.Result, error) {
 	if r.before != nil {
 		r.before(e.Command)
 	}
-	return r.apply(e), nil
-}
-
-func (r *rack) View() *state.View {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.state.View()
-}
-
-func (r *rack) Next(ctx context.Context, after uint64) (*state.View, error) {
-	for {
-		r.mu.Lock()
-		v, changed := r.state.View(), r.changed
-		r.mu.Unlock()
-		if v.Index() > after {
-			return v, nil
-		}
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-changed:
-		}
-	}
+	return r.Apply(e), nil
 }
 
 func (r *rack) Freeze(context.Context, api.ProcessID, time.Duration) (func() error, error) {
@@ -226,7 +187,7 @@ func (r *rack) write(name string, contents []byte) {
 // do proposes a command, and waits until the leader has nothing more to do.
 func (r *rack) do(cmd state.Command) *api.VolumeRecord {
 	r.t.Helper()
-	r.must(cmd)
+	r.Must(cmd)
 	ctx, cancel := context.WithTimeout(r.t.Context(), 2*time.Minute)
 	defer cancel()
 	_, err := term.Await(ctx, r.cfg.Store, func(v *state.View) bool { return len(slices.Collect(v.BusyVolumes())) == 0 })

@@ -116,7 +116,7 @@ var errLeader = api.Errorf(api.CodeUnavailable, api.LeaderChanged).Because(api.R
 // reason returns that of a failure, as far as the state keeps it.
 func (r *runner) reason(err error) api.Reason {
 	if errors.Is(err, errLeader) {
-		return r.Store.View().Stated(api.ReasonInterrupted)
+		return api.ReasonInterrupted
 	}
 	return ""
 }

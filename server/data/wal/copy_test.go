@@ -4,10 +4,12 @@ import (
 	"testing"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // TestFilesAreCopiedOnlyIfTheyHaveWhatADumpHas, and are worth it.
 func TestFilesAreCopiedOnlyIfTheyHaveWhatADumpHas(t *testing.T) {
+	need.Time(t)
 	a, db, f := begun(t)
 	copies := func(what string, want bool) api.Point {
 		t.Helper()

@@ -11,53 +11,39 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
-
-// Propose applies a command at once.
-func (v viewed) Propose(_ context.Context, e state.Entry) (state.Result, error) {
-	return v.Apply(v.View().Index()+1, e), nil
-}
 
 // leader is the keeper of the database of the app shop. The test drives its clock and its chores.
 type leader struct {
+	*statetest.Rack
 	*kept
 	chores *chores
-	store  viewed
-	now    time.Time
 	proofs int
 }
 
 // newLeader takes the option history as api.ServiceSpec has it.
 func newLeader(t *testing.T, history int) *leader {
-	l := &leader{kept: newArchive(t), store: viewed{State: state.New()}, now: time.Now()}
+	l := &leader{Rack: statetest.NewWith(t, statetest.Options{Now: time.Now()}), kept: newArchive(t)}
 	spec := api.ServiceSpec{
 		Name: "resource-db", Resource: "postgres", History: history, Volumes: []api.Volume{{Name: "data", Path: "/data"}},
 	}
 	// A restore is the shortest way to a volume. It stays open, and reads the base backup K98.
-	l.apply(state.RaiseFormat{To: state.FormatV05}, state.CreateApp{App: api.App{Name: "shop"}},
+	l.Must(state.CreateApp{App: api.App{Name: "shop"}},
 		state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{spec}}},
 		state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}},
 		state.BeginRestore{
 			Key: api.ServiceKey{App: "shop", Service: spec.Name}, Point: &api.Point{Base: "K98"}, Suffix: "abcdefghij",
 		})
 	r := New(Config{
-		Store: l.store, Vault: l.vault, Rand: rand.Uint64, Now: func() time.Time { return l.now }, Trial: l.trial,
+		Store: l.Rack, Vault: l.vault, Rand: rand.Uint64, Now: func() time.Time { return l.Now }, Trial: l.trial,
 		Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
 	})
 	l.chores = &chores{keeper: r.addKeeper(l.record())}
 	return l
 }
 
-func (l *leader) apply(cmds ...state.Command) {
-	l.t.Helper()
-	for _, cmd := range cmds {
-		if r, _ := l.store.Propose(l.t.Context(), state.Entry{At: l.now, Command: cmd}); r.Err != nil {
-			l.t.Fatalf("%s: %v", cmd.Type(), r.Err)
-		}
-	}
-}
-
-func (l *leader) record() *api.VolumeRecord { return l.store.View().Volumes("shop")[0] }
+func (l *leader) record() *api.VolumeRecord { return l.View().Volumes("shop")[0] }
 
 func (l *leader) trial(
 	ctx context.Context, _ api.ServiceKey, _ api.BackupID, _ api.Bytes, use func(context.Context, *api.Process) error,
@@ -74,7 +60,7 @@ func (l *leader) keep(db *server) {
 	l.t.Helper()
 	f := l.follow(db)
 	l.t.Cleanup(func() { l.t.Log("the stream has ended:", f.cut()) })
-	l.chores.stream, l.now = f.stream, time.Now()
+	l.chores.stream, l.Now = f.stream, time.Now()
 	l.after(0)
 	l.after(time.Hour)
 	if b := l.record().Archive.Base; b == nil || b.Status != api.BackupProved {
@@ -85,7 +71,7 @@ func (l *leader) keep(db *server) {
 // after moves the clock, and does all chores that are due.
 func (l *leader) after(d time.Duration) {
 	l.t.Helper()
-	l.now = l.now.Add(d)
+	l.Now = l.Now.Add(d)
 	for range 5 {
 		wait, err := l.chores.work(l.t.Context())
 		l.check(err)
@@ -99,7 +85,7 @@ func (l *leader) after(d time.Duration) {
 
 // fill stores the files of a listing, and sets the clock to its end.
 func (l *leader) fill(from *listing) {
-	l.now = hour(from.now)
+	l.Now = hour(from.now)
 	for _, f := range from.files {
 		_, err := l.vault.Put(l.t.Context(), l.folder+strings.TrimPrefix(f.Name, "f"), strings.NewReader(""))
 		l.check(err)

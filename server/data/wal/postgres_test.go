@@ -27,6 +27,7 @@ func begun(t *testing.T) (*kept, *server, *following) {
 }
 
 func TestRestoreToATime(t *testing.T) {
+	need.Time(t)
 	a, db, f := begun(t)
 	db.sql(bulk + insert(2) + "CREATE DATABASE other; BEGIN;" + insert(3) + "PREPARE TRANSACTION 'p'; COMMIT PREPARED 'p';")
 	before := moment()
@@ -54,6 +55,7 @@ func TestRestoreToATime(t *testing.T) {
 }
 
 func TestDamageIsNeverAShorterRestore(t *testing.T) {
+	need.Time(t)
 	a, db, f := begun(t)
 	var marks []horizon
 	for n := 2; n <= 4; n++ {
@@ -95,6 +97,7 @@ func TestDamageIsNeverAShorterRestore(t *testing.T) {
 
 // TestFailovers: the history goes on, whether the archive has more of the old timeline than the standby, or less.
 func TestFailovers(t *testing.T) {
+	need.Time(t)
 	a, first, f := begun(t)
 	second := first.standby()
 	first.sql(insert(2))
@@ -298,6 +301,7 @@ func TestJoinedPiecesRestoreTheSame(t *testing.T) {
 
 // TestTheArchiveGoesOnAfterARestore: whether two switches in the same segment lie before the target, or after it.
 func TestTheArchiveGoesOnAfterARestore(t *testing.T) {
+	need.Time(t)
 	a, db, f := begun(t)
 	db.sql("ALTER SYSTEM SET wal_keep_size = '1GB'; SELECT pg_reload_conf();")
 	second := db.standby()

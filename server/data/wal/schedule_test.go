@@ -58,13 +58,13 @@ func TestAnOldBaseBackupIsProvedAgainWithItsLog(t *testing.T) {
 	db.sql("SELECT pg_switch_wal();" + insert(3))
 	l.after(2 * day)
 	bases := l.catalog()[0].bases
-	if len(bases) != 2 || bases[0].verdict != proved || l.store.View().LastEvent("archive.gap", "db") == nil {
+	if len(bases) != 2 || bases[0].verdict != proved || l.View().LastEvent("archive.gap", "db") == nil {
 		t.Fatalf("after damage to the log, there are %d base backups, and the first is %q", len(bases), bases[0].verdict)
 	}
 	l.after(time.Hour)
 	l.faults.damaged.Store(bases[1].files[0].Name, true)
 	l.after(2 * day)
-	if l.store.View().LastEvent("archive.damaged", "db") == nil {
+	if l.View().LastEvent("archive.damaged", "db") == nil {
 		t.Error("a damaged base backup is still called proved")
 	}
 	l.has(l.latest(), "1 2 3")

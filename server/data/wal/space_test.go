@@ -72,7 +72,7 @@ func TestTrimLeavesWhatIsBeingRestored(t *testing.T) {
 	_, err := l.chores.Find(t.Context(), l.record(), api.When{At: hour(60)})
 	l.check(err)
 	leaves(api.TiB, "50-122")
-	l.now = l.now.Add(time.Hour)
+	l.Now = l.Now.Add(time.Hour)
 	leaves(api.TiB, "98-122") // the restore in the state
 }
 
@@ -91,12 +91,12 @@ func TestSweepNow(t *testing.T) {
 	if len(left(off)) == 0 {
 		t.Error("an archive was removed during its restore")
 	}
-	on.apply(state.DeleteApp{App: "shop"}, state.Reap{Apps: []api.AppName{"shop"}})
+	on.Must(state.DeleteApp{App: "shop"}, state.Reap{Apps: []api.AppName{"shop"}})
 	if uses := left(on); len(uses) != 1 || uses[0].Kind != api.DiskDeleted || on.trim(api.TiB) > 0 {
 		t.Errorf("the archive of a deleted app is not kept: %v", uses)
 	}
-	for d := range on.store.View().DeletedApps() {
-		on.apply(state.PurgeApp{ID: d.ID})
+	for d := range on.View().DeletedApps() {
+		on.Must(state.PurgeApp{ID: d.ID})
 	}
 	if uses := left(on); len(uses) > 0 {
 		t.Errorf("a purged app has left %v", uses)
@@ -124,7 +124,7 @@ func TestARewrittenTableDoesNotFillTheDisk(t *testing.T) {
 	if said.Size > full/4 || said.Shortened.IsZero() || said.Base.Status != api.BackupProved {
 		t.Errorf("%s became %+v", full, said)
 	}
-	if l.store.View().LastEvent("archive.shortened", "db") == nil {
+	if l.View().LastEvent("archive.shortened", "db") == nil {
 		t.Error("no event says that the window has shrunk")
 	}
 	_, err := l.catalog().at(early)

@@ -7,30 +7,14 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
-	"slipway/server/term"
+	"slipway/raftstore/state/statetest"
 )
-
-// viewed is a store that only has a view.
-type viewed struct {
-	term.Store
-	*state.State
-}
-
-func (v viewed) View() *state.View { return v.State.View() }
 
 // TestSweep: an archive goes when its app is purged, and not because a state that was restored does not know it.
 func TestSweep(t *testing.T) {
-	a, st, now := newArchive(t), state.New(), hour(30)
-	apply := func(cmds ...state.Command) {
-		t.Helper()
-		for _, cmd := range cmds {
-			if r := st.Apply(st.View().Index()+1, state.Entry{At: now, Command: cmd}); r.Err != nil {
-				t.Fatalf("%s: %v", cmd.Type(), r.Err)
-			}
-		}
-	}
+	a, st := newArchive(t), statetest.NewWith(t, statetest.Options{Now: hour(30)})
 	spec := api.ServiceSpec{Name: "resource-db", Resource: "postgres", Volumes: []api.Volume{{Name: "data", Path: "/data"}}}
-	apply(state.RaiseFormat{To: state.FormatVolumes}, state.CreateApp{App: api.App{Name: "shop"}},
+	st.Must(state.CreateApp{App: api.App{Name: "shop"}},
 		state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{spec}}},
 		state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}},
 		state.BeginRestore{Key: api.ServiceKey{App: "shop", Service: spec.Name}, Point: &api.Point{}, Suffix: "known"})
@@ -40,7 +24,7 @@ func TestSweep(t *testing.T) {
 			a.check(err)
 		}
 	}
-	s := newSweeper(New(Config{Store: viewed{State: st}, Vault: a.vault, Now: func() time.Time { return now }}))
+	s := newSweeper(New(Config{Store: st, Vault: a.vault, Now: func() time.Time { return st.Now }}))
 	left := func(want string) {
 		t.Helper()
 		s.look(st.View())
@@ -58,13 +42,13 @@ func TestSweep(t *testing.T) {
 		}
 	}
 	left("VKNOWNVNEWER")
-	apply(state.DeleteApp{App: "shop"}, state.Reap{Apps: []api.AppName{"shop"}})
+	st.Must(state.DeleteApp{App: "shop"}, state.Reap{Apps: []api.AppName{"shop"}})
 	left("VKNOWNVNEWER")
 	for d := range st.View().DeletedApps() {
-		apply(state.PurgeApp{ID: d.ID})
+		st.Must(state.PurgeApp{ID: d.ID})
 	}
 	left("VNEWER")
-	now = now.Add(7 * day)
+	st.Now = st.Now.Add(7 * day)
 	left("")
 }
 

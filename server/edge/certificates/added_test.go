@@ -15,22 +15,21 @@ import (
 func TestAddedNames(t *testing.T) {
 	t.Parallel()
 	r, count := newRack(t), &loss{}
-	r.apply(state.RaiseFormat{To: state.FormatDomains})
 	node, _ := r.View().Node("n1")
 	here := *node
 	here.Addr = "127.0.0.1"
-	r.apply(state.RegisterNode{Node: here})
+	r.Must(state.RegisterNode{Node: here})
 	r.dns.Set("slipway-check.rack.test", here.Addr)
 	r.dns.Set("away.customer.test", "192.0.2.7") // dial refuses it
 	a := r.startCA(acmetest.Config{Before: count.before})
 	r.deploy("shop", "*.shop.test")
 	add := state.AddDomains{Key: api.ServiceKey{App: "shop", Service: "web"}, Hosts: []string{"away.customer.test", "new.customer.test"}}
-	r.apply(add)
+	r.Must(add)
 	r.lead()
-	r.failed("away.customer.test", "leads to 192.0.2.7, and not only to this rack; it needs the record CNAME web.shop.rack.test")
+	r.failed("away.customer.test", "leads to 192.0.2.7, and not only to this rack; it needs the record CNAME shop.rack.test")
 	r.failed("new.customer.test", "has no DNS record")
 	r.dns.Set("new.customer.test", "127.0.0.1")
-	r.apply(add)
+	r.Must(add)
 	verify(t, r, a, r.obtained("new.customer.test", 0))
 	if n := count.orders.Load(); n != 1 {
 		t.Errorf("%d orders", n)
@@ -40,9 +39,8 @@ func TestAddedNames(t *testing.T) {
 // trustLoopback makes the address of all test domains that of a proxy, to which the rack may send requests.
 func (r *rack) trustLoopback() {
 	r.t.Helper()
-	r.apply(state.RaiseFormat{To: state.FormatV05})
 	settings := api.RackSettings{RouterSettings: api.RouterSettings{TrustedProxies: []string{"127.0.0.1"}}}
-	r.apply(state.PutSettings{Settings: settings})
+	r.Must(state.PutSettings{Settings: settings})
 }
 
 // addDomain deploys an app, and adds a name to it that leads to the router.
@@ -50,7 +48,7 @@ func (r *rack) addDomain(name string) {
 	r.t.Helper()
 	r.dns.Set(name, "127.0.0.1")
 	r.deploy("shop", "*.shop.test")
-	r.apply(state.AddDomains{Key: api.ServiceKey{App: "shop", Service: "web"}, Hosts: []string{name}})
+	r.Must(state.AddDomains{Key: api.ServiceKey{App: "shop", Service: "web"}, Hosts: []string{name}})
 }
 
 // TestAddedNameBehindAProxy: a name whose address is not the rack's gets its certificate once the rack answers there.
@@ -110,12 +108,11 @@ func TestNoHairpin(t *testing.T) {
 	t.Parallel()
 	const name = "www.customer.test"
 	r := newRack(t)
-	r.apply(state.RaiseFormat{To: state.FormatDomains})
 	r.dns.Set("slipway-check.rack.test", "127.0.0.1")
 	node, _ := r.View().Node("n1")
 	inside := *node
 	inside.Addr = "127.0.0.2"
-	r.apply(state.RegisterNode{Node: inside})
+	r.Must(state.RegisterNode{Node: inside})
 	r.noHairpin.Store(true)
 	a := r.startCA(acmetest.Config{})
 	r.addDomain(name)

@@ -33,7 +33,7 @@ func TestWildcardCNAME(t *testing.T) {
 	if err := r.secrets.SealDNSProvider(&p, server.Variables()); err != nil {
 		t.Fatal(err)
 	}
-	r.apply(state.PutDNSProvider{Provider: p})
+	r.Must(state.PutDNSProvider{Provider: p})
 	r.lead()
 	for i, c := range []struct{ domain, record string }{
 		{"apps", "_acme-challenge.apps"},

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"slipway/e2e/edge/acmetest"
+	"slipway/e2e/need"
 )
 
 // loss takes the leader away when the CA gets its nth request, before or after the CA has handled it, and
@@ -62,6 +63,7 @@ func (l *loss) before(next http.Handler) http.Handler {
 // certificate, and gets one order. Only if its answer to the order was lost, nobody knows that order. It refuses some
 // requests with a right nonce, so that which one is lost depends on chance.
 func TestLeaderIsLost(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	const most = 9 // requests for one certificate: account, order, questions, answers, signature, certificate
 	for i := range 2 * most {

@@ -6,12 +6,14 @@ import (
 
 	"slipway/api"
 	"slipway/e2e/edge/acmetest"
+	"slipway/e2e/need"
 	"slipway/raftstore/state"
 )
 
 // TestClockAheadOfTheCA: if each new certificate seems due for renewal at once, the rack does not order without end,
 // and other names still get their turn. The wait ends early if an admin asks, or if the clock is corrected.
 func TestClockAheadOfTheCA(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	const day = 24 * time.Hour
 	for name, ahead := range map[string]time.Duration{"seems due": 80 * day, "seems expired": 200 * day} {
@@ -38,13 +40,13 @@ func checkClockAhead(t *testing.T, ahead time.Duration) {
 		c = r.obtained(host, c.Version)
 	}
 
-	r.apply(state.AddDomains{Key: api.ServiceKey{App: "shop", Service: "web"}, Hosts: []string{added}})
+	r.Must(state.AddDomains{Key: api.ServiceKey{App: "shop", Service: "web"}, Hosts: []string{added}})
 	r.obtained(added, 0) // renewals come first, so the loop has looked at the other name again
 	if latest, _ := r.View().Certificate(host); latest.Version != c.Version {
 		t.Errorf("%s was renewed again without a wait, after %d orders", host, count.orders.Load())
 	}
 
-	r.apply(state.RenewCertificate{ID: host})
+	r.Must(state.RenewCertificate{ID: host})
 	c = r.obtained(host, c.Version)
 
 	r.ahead.Store(0)

@@ -23,11 +23,13 @@ import (
 	"slipway/e2e/edge/acmetest"
 	"slipway/raftstore/keyring"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/secrets"
 )
 
 // rack is a state in memory with one node, whose router answers the questions of a CA.
 type rack struct {
+	*statetest.Rack
 	t       *testing.T
 	secrets *secrets.Box
 	dns     *acmetest.DNS
@@ -41,10 +43,7 @@ type rack struct {
 	// patience is for tests in which something does not answer. Others wait as long as a rack does, for a busy machine.
 	patience time.Duration
 
-	mu      sync.Mutex
-	state   *state.State
-	index   uint64
-	changed chan struct{}
+	mu sync.Mutex
 }
 
 func newRack(t *testing.T) *rack {
@@ -53,9 +52,8 @@ func newRack(t *testing.T) *rack {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &rack{
-		t: t, secrets: secrets.New(k), dns: acmetest.NewDNS(t), state: state.New(), changed: make(chan struct{}),
-	}
+	r := &rack{t: t, secrets: secrets.New(k), dns: acmetest.NewDNS(t)}
+	r.Rack = statetest.NewWith(t, statetest.Options{Clock: r.now})
 	r.served.Store(&api.RouteTable{})
 	r.router = httptest.NewServer(http.HandlerFunc(r.answerHTTP))
 	t.Cleanup(r.router.Close)
@@ -67,13 +65,7 @@ func newRack(t *testing.T) *rack {
 	go r.serveTLS()
 	node := api.Node{ID: "n1", Name: "one", Addr: "192.0.2.10", Router: true}
 	node.Capacity = api.Amount{CPU: 1000, Memory: api.GiB}
-	for _, cmd := range []state.Command{
-		state.RaiseFormat{To: state.FormatCertificates},
-		state.ConfigureRack{Rack: state.Rack{Name: "test", Domain: "rack.test"}},
-		state.RegisterNode{Node: node},
-	} {
-		r.apply(cmd)
-	}
+	r.Must(state.RegisterNode{Node: node})
 	go r.route(t.Context())
 	return r
 }
@@ -83,7 +75,7 @@ func (r *rack) route(ctx context.Context) {
 	for v := r.View(); ; {
 		if table := v.RouteTable(); table.Version > r.served.Load().Version {
 			r.served.Store(&table)
-			r.apply(state.AckRoutes{Node: "n1", Version: table.Version})
+			r.Must(state.AckRoutes{Node: "n1", Version: table.Version})
 		}
 		var err error
 		if v, err = r.Next(ctx, v.Index()); err != nil {
@@ -143,7 +135,7 @@ func (r *rack) startCA(cfg acmetest.Config) *acmetest.Authority {
 	cfg.DNS, cfg.HTTPPort = r.dns, r.router.Listener.Addr().(*net.TCPAddr).Port
 	cfg.TLSPort = r.secure.Addr().(*net.TCPAddr).Port
 	a := acmetest.New(r.t, cfg)
-	r.apply(state.PutCertifier{Certifier: state.Certifier{CertificateAuthority: api.CertificateAuthority{
+	r.Must(state.PutCertifier{Certifier: state.Certifier{CertificateAuthority: api.CertificateAuthority{
 		Directory: a.Directory, Roots: a.Roots, Email: "ops@shop.test",
 	}}})
 	return a
@@ -154,13 +146,13 @@ func (r *rack) deploy(app api.AppName, domain string) {
 	r.t.Helper()
 	release, id := api.ReleaseID("R-"+app), api.DeploymentID("D-"+app)
 	web := api.ServiceSpec{Name: "web", Port: api.Port{Number: 80}, Domains: []string{domain}}
-	r.apply(state.CreateApp{App: api.App{Name: app}})
-	r.apply(state.CreateRelease{Release: api.Release{ID: release, App: app, Services: []api.ServiceSpec{web}}})
-	r.apply(state.CreateDeployment{Deployment: api.Deployment{ID: id, App: app, Release: release}})
+	r.Must(state.CreateApp{App: api.App{Name: app}})
+	r.Must(state.CreateRelease{Release: api.Release{ID: release, App: app, Services: []api.ServiceSpec{web}}})
+	r.Must(state.CreateDeployment{Deployment: api.Deployment{ID: id, App: app, Release: release}})
 	d, _ := r.View().Deployment(id)
 	ended := *d
 	ended.Status, ended.Receipt = api.DeploySucceeded, &api.Receipt{Verified: true}
-	r.apply(state.UpdateDeployment{Deployment: ended})
+	r.Must(state.UpdateDeployment{Deployment: ended})
 }
 
 // lead runs the loop until the test ends or stop is called.
@@ -210,7 +202,7 @@ func (r *rack) now() time.Time { return time.Now().Add(time.Duration(r.ahead.Loa
 func (r *rack) forward(d time.Duration) {
 	r.t.Helper()
 	r.ahead.Add(int64(d))
-	r.apply(state.UpdateNode{Node: "n1"})
+	r.Must(state.UpdateNode{Node: "n1"})
 }
 
 // await waits until a certificate is as the test wants it.
@@ -244,46 +236,4 @@ func (r *rack) failed(host, reason string) *state.Certificate {
 	return r.await(host, fmt.Sprintf("a problem with %q", reason), func(c *state.Certificate) bool {
 		return strings.Contains(c.Problem, reason)
 	})
-}
-
-func (r *rack) apply(cmd state.Command) {
-	r.t.Helper()
-	if res, _ := r.Propose(r.t.Context(), state.Entry{At: r.now(), Actor: "ann", Command: cmd}); res.Err != nil {
-		r.t.Errorf("%s: %v", cmd.Type(), res.Err)
-	}
-}
-
-// Propose applies a command.
-func (r *rack) Propose(_ context.Context, e state.Entry) (state.Result, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.index++
-	res := r.state.Apply(r.index, e)
-	close(r.changed)
-	r.changed = make(chan struct{})
-	return res, nil
-}
-
-// View returns the newest state.
-func (r *rack) View() *state.View {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.state.View()
-}
-
-// Next waits for a state after an index.
-func (r *rack) Next(ctx context.Context, after uint64) (*state.View, error) {
-	for {
-		r.mu.Lock()
-		v, changed := r.state.View(), r.changed
-		r.mu.Unlock()
-		if v.Index() > after {
-			return v, nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		}
-	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"slipway/e2e/edge/acmetest"
+	"slipway/e2e/need"
 	"slipway/raftstore/state"
 )
 
@@ -43,6 +44,7 @@ func TestTroubleThatEndsInTime(t *testing.T) {
 // TestAuthorityAway: a CA that is away from the time of the renewal until shortly before the end of the
 // certificate costs no certificate, and its absence does not count as refusals.
 func TestAuthorityAway(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	for name, fail := range map[string]func(http.ResponseWriter){
 		"no answer":         func(http.ResponseWriter) { panic(http.ErrAbortHandler) },

@@ -19,6 +19,7 @@ import (
 
 	"slipway/api"
 	"slipway/e2e/edge/acmetest"
+	"slipway/e2e/need"
 	"slipway/raftstore/state"
 )
 
@@ -164,6 +165,7 @@ func TestRefusal(t *testing.T) {
 
 // TestSilence: a CA that does not answer ends the request. The end of the leadership does not wait for it.
 func TestSilence(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	r := newRack(t)
 	r.patience = 2 * time.Second
@@ -206,7 +208,7 @@ func TestNextLeader(t *testing.T) {
 		t.Fatal("no account is stored")
 	}
 	before := count.accounts.Load()
-	r.apply(state.SetChallenges{Host: "old.test", Challenges: []api.Challenge{
+	r.Must(state.SetChallenges{Host: "old.test", Challenges: []api.Challenge{
 		{Type: api.ChallengeHTTP, Host: "old.test", Token: "t", Answer: "a"},
 	}})
 	r.deploy("blog", "blog.test")
@@ -222,6 +224,7 @@ func TestNextLeader(t *testing.T) {
 
 // TestLostAccount: a CA that does not know the account any more gets a new one.
 func TestLostAccount(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	r := newRack(t)
 	r.dns.Set(host, "127.0.0.1")
@@ -240,7 +243,7 @@ func TestLostAccount(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.apply(state.PutCertifier{Certifier: lost})
+	r.Must(state.PutCertifier{Certifier: lost})
 	r.deploy("shop", host)
 	r.lead()
 	r.obtained(host, 0)

@@ -13,7 +13,6 @@ import (
 func TestAddressesShareACertificate(t *testing.T) {
 	t.Parallel()
 	r, count := newRack(t), &loss{}
-	r.apply(state.RaiseFormat{To: state.FormatV05})
 	for _, name := range []string{"shop.rack.test", "web.shop.rack.test", "blog.rack.test"} {
 		r.dns.Set(name, "127.0.0.1")
 	}
@@ -29,7 +28,7 @@ func TestAddressesShareACertificate(t *testing.T) {
 	}
 	verify(t, r, a, r.obtained("blog.rack.test", 0))
 	r.failed("web.blog.rack.test", "has no DNS record")
-	r.apply(state.RenewCertificate{ID: shop.ID})
+	r.Must(state.RenewCertificate{ID: shop.ID})
 	if again := r.obtained(shop.ID, shop.Version); !slices.Equal(again.Hosts, shop.Hosts) {
 		t.Errorf("the renewal has %q", again.Hosts)
 	}

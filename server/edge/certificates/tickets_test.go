@@ -9,22 +9,9 @@ import (
 
 	"slipway/e2e/virtual"
 	"slipway/raftstore/keyring"
-	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/secrets"
 )
-
-// store is a state in memory.
-type store struct {
-	state *state.State
-	index uint64
-}
-
-func (s *store) View() *state.View { return s.state.View() }
-
-func (s *store) Propose(_ context.Context, e state.Entry) (state.Result, error) {
-	s.index++
-	return s.state.Apply(s.index, e), nil
-}
 
 // TestRotation: the keys change once a day, also when the leader changes. Every router knows a key a day before the
 // first ticket is encrypted with it, and a day longer than the last one.
@@ -34,7 +21,7 @@ func TestRotation(t *testing.T) {
 		t.Fatal(err)
 	}
 	virtual.Test(t, func(t *testing.T) {
-		s, secrets := &store{state: state.New()}, secrets.New(k)
+		s, secrets := statetest.NewWith(t, statetest.Options{Clock: time.Now}), secrets.New(k)
 		cfg := TicketConfig{Store: s, Secrets: secrets, Now: time.Now, Log: slog.New(slog.DiscardHandler)}
 		lead := func(d time.Duration) {
 			ctx, cancel := context.WithTimeout(t.Context(), d)
@@ -43,14 +30,8 @@ func TestRotation(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		lead(time.Hour)
-		if _, ok := s.View().TicketKeys(); ok {
-			t.Fatal("a rack with an old format got keys")
-		}
-		if res, _ := s.Propose(t.Context(), state.Entry{Command: state.RaiseFormat{To: state.FormatCertificates}}); res.Err != nil {
-			t.Fatal(res.Err)
-		}
 		var days [][]string
+		before := s.View().Index()
 		for range 4 {
 			lead(5 * time.Hour)
 			stored, ok := s.View().TicketKeys()
@@ -74,8 +55,8 @@ func TestRotation(t *testing.T) {
 				t.Errorf("day %d: the keys are not the next one, a new one and the last one", i)
 			}
 		}
-		if s.index != uint64(1+len(days)+1) && s.index != uint64(1+len(days)) {
-			t.Errorf("%d changes in %d days", s.index-1, len(days))
+		if n := int(s.View().Index() - before); n != len(days)+1 && n != len(days) {
+			t.Errorf("%d changes in %d days", n, len(days))
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"slipway/api"
 	"slipway/e2e/edge/acmetest"
+	"slipway/e2e/need"
 	"slipway/raftstore/state"
 )
 
@@ -18,7 +19,7 @@ func (r *rack) provider(program string) {
 	if err := r.secrets.SealDNSProvider(&p, map[string]string{"COMMAND": program}); err != nil {
 		r.t.Fatal(err)
 	}
-	r.apply(state.PutDNSProvider{Provider: p})
+	r.Must(state.PutDNSProvider{Provider: p})
 }
 
 // TestWildcard: a wildcard gets a certificate when the rack may change the DNS of its domain. The domain itself gets one
@@ -53,6 +54,7 @@ func TestWildcard(t *testing.T) {
 // TestLateRecord: the CA is not asked before the name servers have the record. The rack says which one does not,
 // and continues the same order with the same record.
 func TestLateRecord(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	r, dir, slow := newRack(t), t.TempDir(), t.TempDir()
 	r.patience = 2 * time.Second
@@ -107,7 +109,7 @@ func TestNewAddress(t *testing.T) {
 	}
 	next := *c
 	next.Email = "bob@shop.test"
-	r.apply(state.PutCertifier{Certifier: next})
+	r.Must(state.PutCertifier{Certifier: next})
 	for v := r.View(); c.Told != next.Email; c, _ = v.Certifier() {
 		var err error
 		if v, err = r.Next(t.Context(), v.Index()); err != nil {

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,6 +20,7 @@ import (
 	"slipway/e2e/ports"
 	"slipway/e2e/virtual"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/steps/edge"
 )
 
@@ -28,50 +28,29 @@ const wildcard = "*.apps.example.test"
 
 // rack is a state with the nodes n1 and n2, which have the addresses 192.0.2.N and 2001:db8::N.
 type rack struct {
+	*statetest.Rack
 	Config
-	t     *testing.T
-	mu    sync.Mutex
-	state *state.State
+	t *testing.T
 }
 
 func newRack(t *testing.T, provider string, variables map[string]string, z *fakeZone) *rack {
-	r := &rack{t: t, state: state.New()}
+	r := &rack{Rack: statetest.NewWith(t, statetest.Options{Clock: time.Now, Actor: "rack"}), t: t}
 	r.Config = Config{Store: r, Now: time.Now, Log: slog.New(slog.DiscardHandler),
 		Open: func(ctx context.Context, p *state.DNSProvider, name string) (Set, error) {
 			return Open(ctx, &http.Client{Transport: z}, p.Name, variables, name)
 		}}
-	r.apply(state.RaiseFormat{To: state.FormatEdge})
-	r.apply(state.PutDNSProvider{Provider: state.DNSProvider{DNSProvider: api.DNSProvider{Name: provider}}})
+	r.Must(state.PutDNSProvider{Provider: state.DNSProvider{DNSProvider: api.DNSProvider{Name: provider}}})
 	for _, n := range []string{"1", "2"} {
-		r.apply(state.RegisterNode{Node: api.Node{ID: api.NodeID("n" + n), Name: "n" + n, Addr: "192.0.2." + n, Router: true,
+		r.Must(state.RegisterNode{Node: api.Node{ID: api.NodeID("n" + n), Name: "n" + n, Addr: "192.0.2." + n, Router: true,
 			Capacity: api.Amount{CPU: 1000, Memory: api.GiB}, Labels: map[string]string{api.LabelPublicIPv6: "2001:db8::" + n}}})
 	}
 	return r
 }
 
-func (r *rack) Propose(_ context.Context, e state.Entry) (state.Result, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.state.Apply(r.state.View().Index()+1, e), nil
-}
-
-func (r *rack) View() *state.View {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.state.View()
-}
-
 func (r *rack) Next(context.Context, uint64) (*state.View, error) { return r.View(), nil }
 
-func (r *rack) apply(cmd state.Command) {
-	r.t.Helper()
-	if res, _ := r.Propose(r.t.Context(), state.Entry{At: time.Now(), Actor: "rack", Command: cmd}); res.Err != nil {
-		r.t.Fatal(res.Err)
-	}
-}
-
 func (r *rack) put(name string, ttl time.Duration) {
-	r.apply(state.PutDNSName{Name: api.DNSName{Name: name, Pool: api.DefaultPool, TTL: ttl}})
+	r.Must(state.PutDNSName{Name: api.DNSName{Name: name, Pool: api.DefaultPool, TTL: ttl}})
 }
 
 // problem makes one attempt, and returns the problem of the name afterwards.
@@ -99,11 +78,11 @@ func (r *rack) follow(values func(name string) []string) {
 	}
 	r.put(wildcard, time.Minute)
 	expect(wildcard, "192.0.2.1/3600 192.0.2.2/3600 198.51.100.9/3600 2001:db8::1/60 2001:db8::2/60 kept/3600")
-	r.apply(state.SetNodeStatus{Node: "n1", Status: api.NodeDown})
+	r.Must(state.SetNodeStatus{Node: "n1", Status: api.NodeDown})
 	expect(wildcard, "192.0.2.2/3600 198.51.100.9/3600 2001:db8::2/60 kept/3600")
 	r.put(wildcard, 2*time.Minute)
 	expect(wildcard, "192.0.2.2/3600 198.51.100.9/3600 2001:db8::2/120 kept/3600")
-	r.apply(state.SetNodeStatus{Node: "n1", Status: api.NodeReady})
+	r.Must(state.SetNodeStatus{Node: "n1", Status: api.NodeReady})
 	r.put("www.example.test", time.Minute) // the wildcard above it is not its own
 	expect("www.example.test", "192.0.2.1/60 192.0.2.2/60 2001:db8::1/60 2001:db8::2/60")
 	if got := values("*.example.test"); !slices.Equal(got, []string{"192.0.2.1/3600"}) {
@@ -227,7 +206,7 @@ func TestRecordsDespiteFaultsOfTheProvider(t *testing.T) {
 		if name := lead(time.Minute); name.Problem != "" || len(name.Foreign) > 0 || len(z.records) != 4 {
 			t.Errorf("with lost answers: %+v", name)
 		}
-		r.apply(state.UpdateNode{Node: "n1", Draining: new(true)})
+		r.Must(state.UpdateNode{Node: "n1", Draining: new(true)})
 		n, _ := r.View().Node("n1")
 		if lead(time.Minute); len(z.records) != 2 || !edge.Awaits(r.View(), n) {
 			t.Errorf("within the TTL: %v, %v", z.records, edge.Traffic(r.View(), n))
@@ -235,9 +214,9 @@ func TestRecordsDespiteFaultsOfTheProvider(t *testing.T) {
 		if lead(10 * time.Second); edge.Awaits(r.View(), n) {
 			t.Errorf("after the TTL: %v", edge.Traffic(r.View(), n))
 		}
-		r.apply(state.UpdateNode{Node: "n1", Draining: new(false)})
+		r.Must(state.UpdateNode{Node: "n1", Draining: new(false)})
 		lead(time.Minute)
-		r.apply(state.UpdateNode{Node: "n1", Draining: new(true)})
+		r.Must(state.UpdateNode{Node: "n1", Draining: new(true)})
 		lead(10 * time.Second)
 		r.Open = func(context.Context, *state.DNSProvider, string) (Set, error) { return nil, errors.New("away") }
 		if waited := edge.Awaits(r.View(), n); !waited || lead(time.Hour).Problem == "" || edge.Awaits(r.View(), n) {

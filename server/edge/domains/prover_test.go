@@ -88,7 +88,7 @@ func TestInternalAddresses(t *testing.T) {
 	dns := records{"redirect.test.": {"198.51.100.1"}, "proxy.test.": {"10.1.1.7"}}
 	r := newRack(t, "apps.test", "10.0.0.1", dns)
 	trusted := api.RouterSettings{TrustedProxies: []string{"10.1.1.0/24", "0.0.0.0/0", "169.254.0.0/24"}}
-	r.apply(state.PutSettings{Settings: api.RackSettings{RouterSettings: trusted}})
+	r.Must(state.PutSettings{Settings: api.RackSettings{RouterSettings: trusted}})
 	for _, addr := range []string{
 		"127.0.0.1", "::1", "0.0.0.0", "0.0.0.7", "10.0.0.2", "172.16.0.1", "192.168.0.1", "100.64.0.1", "169.254.0.7",
 		"fe80::7", "fd00::7", "fec0::7", "::ffff:10.0.0.2", "::ffff:0.0.0.0", "64:ff9b::a00:2", "2002:a00:2::", "224.0.0.1",

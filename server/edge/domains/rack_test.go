@@ -14,29 +14,28 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // rack is a state in memory with one router, and a network in which only the test's own servers exist.
 type rack struct {
+	*statetest.Rack
 	t       *testing.T
 	prover  *Prover
 	servers map[string]string // the real address of each address and port
 
 	mu     sync.Mutex
-	state  *state.State
-	index  uint64
 	tables int      // how often the tokens were changed
 	stuck  bool     // the router takes no new route table
 	dialed []string // all attempts to connect
 }
 
 func newRack(t *testing.T, domain, node string, dns Resolver) *rack {
-	r := &rack{t: t, state: state.New(), servers: map[string]string{}}
+	r := &rack{t: t, servers: map[string]string{}}
+	r.Rack = statetest.NewWith(t, statetest.Options{Settings: state.Rack{Name: "test", Domain: domain}})
 	r.prover = &Prover{Purpose: ForLists, Store: r, Resolver: dns, Dial: r.dial, Now: time.Now}
-	r.apply(state.RaiseFormat{To: state.FormatV05})
-	r.apply(state.ConfigureRack{Rack: state.Rack{Domain: domain}})
 	capacity := api.Amount{CPU: 1000, Memory: api.GiB}
-	r.apply(state.RegisterNode{Node: api.Node{ID: "n1", Name: "one", Addr: node, Router: true, Capacity: capacity}})
+	r.Must(state.RegisterNode{Node: api.Node{ID: "n1", Name: "one", Addr: node, Router: true, Capacity: capacity}})
 	return r
 }
 
@@ -88,31 +87,16 @@ func (r *rack) attempts() []string {
 	return r.dialed
 }
 
-func (r *rack) apply(cmd state.Command) {
-	r.t.Helper()
-	if res, _ := r.Propose(r.t.Context(), state.Entry{Command: cmd}); res.Err != nil {
-		r.t.Fatal(res.Err)
-	}
-}
-
 // Propose applies a command, and lets the router acknowledge new tokens.
 func (r *rack) Propose(_ context.Context, e state.Entry) (state.Result, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.index += 2
-	res := r.state.Apply(r.index-1, e)
+	res := r.Apply(e)
 	if _, tokens := e.Command.(state.SetChallenges); tokens && !r.stuck {
 		r.tables++
-		r.state.Apply(r.index, state.Entry{Command: state.AckRoutes{Node: "n1", Version: r.state.View().RoutesVersion()}})
+		r.Try(state.AckRoutes{Node: "n1", Version: r.View().RoutesVersion()})
 	}
 	return res, nil
-}
-
-// View returns the newest state.
-func (r *rack) View() *state.View {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.state.View()
 }
 
 // Next gives up at once, because only Propose changes the state.

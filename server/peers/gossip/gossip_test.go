@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 	"slipway/e2e/ports"
 )
 
@@ -18,6 +19,7 @@ import (
 // How long the server is down decides whether memberlist happens to tell it its old incarnation number. So the test
 // tries several times.
 func TestRestartedServerIsHeard(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	for away := 600 * time.Millisecond; away < 1400*time.Millisecond; away += 200 * time.Millisecond {
 		t.Run(away.String(), func(t *testing.T) {

@@ -23,14 +23,14 @@ func TestJudge(t *testing.T) {
 		q, streak := Question{"shop", api.Alert{Name: "slow", For: 2 * time.Minute}}, Streak{}
 		for _, letter := range answers {
 			a := map[rune]Answer{'t': {Series: []string{"1"}}, 'L': {Series: []string{"1"}}, '?': {Problem: "no"}}[letter]
-			if r.now = r.now.Add(time.Minute); letter == 'L' {
+			if r.Now = r.Now.Add(time.Minute); letter == 'L' {
 				streak = Streak{}
 			}
-			next, cmd := Judge(r.state.View(), q, streak, a, r.now)
+			next, cmd := Judge(r.View(), q, streak, a, r.Now)
 			if streak = next; cmd != nil {
-				r.apply(cmd)
+				r.Must(cmd)
 			}
-			switch f, known := r.state.View().Firing("shop", "slow"); {
+			switch f, known := r.View().Firing("shop", "slow"); {
 			case !known:
 				got += "."
 			case f.Problem != "":
@@ -42,9 +42,9 @@ func TestJudge(t *testing.T) {
 		if got != want {
 			t.Errorf("%s: got %s, want %s", answers, got, want)
 		}
-		_, over := Questions(r.state.View()) // no release has the alert
-		r.apply(over...)
-		if _, known := r.state.View().Firing("shop", "slow"); known {
+		_, over := Questions(r.View()) // no release has the alert
+		r.Must(over...)
+		if _, known := r.View().Firing("shop", "slow"); known {
 			t.Errorf("%s: an alert that is gone fires", answers)
 		}
 	}

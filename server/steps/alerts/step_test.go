@@ -11,19 +11,13 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
-
-// failer is what a rack needs of a test, or of a property.
-type failer interface {
-	Helper()
-	Fatalf(format string, args ...any)
-}
 
 // rack has the real state, the apps shop and blog, a channel for all and one for shop. Its troubles are made up.
 type rack struct {
-	t        failer
-	state    *state.State
-	now      time.Time
+	*statetest.Rack
+	t        statetest.T
 	watch    *Watch
 	troubles []api.Trouble
 }
@@ -33,27 +27,18 @@ var (
 	shop = api.ChannelKey{App: "shop", Name: "team"}
 )
 
-func newRack(t failer) *rack {
-	r := &rack{t: t, state: state.New(), now: time.Unix(1e9, 0).UTC()}
+func newRack(t statetest.T) *rack {
+	r := &rack{Rack: statetest.NewWith(t, statetest.Options{Actor: "rack"}), t: t}
 	r.elect()
-	r.apply(state.CreateApp{App: api.App{Name: "shop"}}, state.CreateApp{App: api.App{Name: "blog"}})
+	r.Must(state.CreateApp{App: api.App{Name: "shop"}}, state.CreateApp{App: api.App{Name: "blog"}})
 	for _, k := range []api.ChannelKey{all, shop} {
-		r.apply(state.PutChannel{Channel: state.Channel{Channel: api.Channel{ChannelKey: k, Kind: "slack"}, Sealed: []byte("s")}})
+		r.Must(state.PutChannel{Channel: state.Channel{Channel: api.Channel{ChannelKey: k, Kind: "slack"}, Sealed: []byte("s")}})
 	}
 	return r
 }
 
 // elect begins the term of another leader.
-func (r *rack) elect() { r.watch = NewWatch(r.now) }
-
-func (r *rack) apply(cmds ...state.Command) {
-	r.t.Helper()
-	for _, c := range cmds {
-		if res := r.state.Apply(r.state.View().Index()+1, state.Entry{At: r.now, Actor: "rack", Command: c}); res.Err != nil {
-			r.t.Fatalf("%s: %v", c.Type(), res.Err)
-		}
-	}
-}
+func (r *rack) elect() { r.watch = NewWatch(r.Now) }
 
 // run lets time pass with some troubles. Each is "KEY", with a ! behind it if it is urgent, and then " < CAUSE".
 func (r *rack) run(d time.Duration, troubles ...string) {
@@ -64,28 +49,28 @@ func (r *rack) run(d time.Duration, troubles ...string) {
 		key, urgent := strings.CutSuffix(key, "!")
 		parts := strings.Split(key, "/")
 		t := api.Trouble{Key: key, Kind: api.TroubleKind(parts[0]), Summary: parts[len(parts)-1], Urgent: urgent, Cause: cause,
-			Since: r.now, Evidence: []string{"last line: hunter22\nis wrong"}}
+			Since: r.Now, Evidence: []string{"last line: hunter22\nis wrong"}}
 		if len(parts) == 3 {
 			t.App = api.AppName(parts[1])
 		}
 		r.troubles = append(r.troubles, t)
 	}
-	for end := r.now.Add(d); r.now.Before(end); {
-		r.now = r.now.Add(Every)
-		r.watch.Look(r.troubles, r.now)
-		r.apply(Step(r.state.View(), r.watch, func(api.AppName) ([]Value, bool) { return []Value{{"PW", "hunter22"}}, true })...)
+	for end := r.Now.Add(d); r.Now.Before(end); {
+		r.Now = r.Now.Add(Every)
+		r.watch.Look(r.troubles, r.Now)
+		r.Must(Step(r.View(), r.watch, func(api.AppName) ([]Value, bool) { return []Value{{"PW", "hunter22"}}, true })...)
 	}
 }
 
 // take empties the outbox of a channel.
 func (r *rack) take(k api.ChannelKey) (list []api.Message) {
 	for {
-		m, ok := r.state.View().NextMessage(k)
+		m, ok := r.View().NextMessage(k)
 		if !ok {
 			return list
 		}
 		list = append(list, *m)
-		r.apply(state.NoteDelivery{Channel: k, Message: m.ID})
+		r.Must(state.NoteDelivery{Channel: k, Message: m.ID})
 	}
 }
 
@@ -214,8 +199,8 @@ func TestSilences(t *testing.T) {
 	r := newRack(t)
 	r.run(2*time.Minute, "timer/shop/clean")
 	r.told(all, "trouble clean")
-	r.apply(state.SetSilence{Silence: api.Silence{App: "shop", Until: r.now.Add(time.Hour)}},
-		state.SetSilence{Silence: api.Silence{Trouble: "node/n1", Until: r.now.Add(24 * time.Hour)}})
+	r.Must(state.SetSilence{Silence: api.Silence{App: "shop", Until: r.Now.Add(time.Hour)}},
+		state.SetSilence{Silence: api.Silence{Trouble: "node/n1", Until: r.Now.Add(24 * time.Hour)}})
 	now := []string{web, "node/n1!", "service/blog/web! < node/n1", "node/n2!"}
 	r.run(59*time.Minute, now...)
 	if got := r.take(all); len(got) != 2 || got[0].Type != api.MessageOver || got[1].Summary != "n2" {
@@ -245,7 +230,7 @@ func TestAFullOutboxLosesNoTroubleThatLasts(t *testing.T) {
 		r.run(2*time.Minute, web, fmt.Sprint("timer/shop/t", i))
 	}
 	r.run(5*time.Minute, web)
-	c, _ := r.state.View().Channel(all)
+	c, _ := r.View().Channel(all)
 	got := r.take(all)
 	if len(got) != state.OutboxMax || c.Waiting != len(got) || c.Dropped == 0 ||
 		!slices.ContainsFunc(got, func(m api.Message) bool { return m.Summary == "web" }) {
@@ -278,7 +263,7 @@ func TestEachIncidentBeginsAndEndsOnce(t *testing.T) {
 			read()
 			for _, trouble := range r.troubles {
 				incidents := 0
-				for i := range r.state.View().Incidents(all) {
+				for i := range r.View().Incidents(all) {
 					if _, has := i.Troubles[trouble.Key]; has && open[i.ID] {
 						incidents++
 					}

@@ -6,34 +6,27 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 var web = api.ServiceKey{App: "shop", Service: "web"}
 
 // twoCopies returns a state with two copies that started an hour before noon, and last became ready at noon.
 func twoCopies(t *testing.T, spec api.ServiceSpec, probe *api.ProbeResult) *state.View {
-	st, index, began := state.New(), uint64(0), noon.Add(-time.Hour)
-	apply := func(at time.Time, cmds ...state.Command) {
-		for _, c := range cmds {
-			index++
-			if r := st.Apply(index, state.Entry{At: at, Command: c}); r.Err != nil || len(r.Dropped) > 0 {
-				t.Fatal(r.Err, r.Dropped)
-			}
-		}
-	}
+	st, began := statetest.New(t), noon.Add(-time.Hour)
 	copies := []api.Copy{{ID: "a", Slot: 1, Node: "n1"}, {ID: "b", Slot: 2, Node: "n1"}}
-	apply(began, state.RaiseFormat{To: state.FormatNewest}, state.CreateApp{App: api.App{Name: "shop"}},
+	st.MustAt(began, state.CreateApp{App: api.App{Name: "shop"}},
 		state.RegisterNode{Node: api.Node{ID: "n1", Name: "n1", Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}},
 		state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{spec}}},
 		state.SetWant{Key: web, Want: []api.Want{{Release: "R1", Count: 2}}},
 		state.ApplyPlan{Place: []api.Group{{Key: web, Release: "R1", Copies: copies}}})
-	apply(noon, state.SetReady{Ready: []api.ProcessID{"a", "b"}})
+	st.MustAt(noon, state.SetReady{Ready: []api.ProcessID{"a", "b"}})
 	o := api.ProcessStatus{State: api.StateRunning, Health: api.HealthHealthy, Healthy: began, Probe: probe}
 	if probe != nil {
 		o.Health = api.HealthUnhealthy
-		apply(noon, state.SetReady{Unready: []api.ProcessID{"a", "b"}})
+		st.MustAt(noon, state.SetReady{Unready: []api.ProcessID{"a", "b"}})
 	}
-	apply(noon, state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"a": o, "b": o}))
+	st.MustAt(noon, state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"a": o, "b": o}))
 	return st.View()
 }
 

@@ -13,10 +13,9 @@ import (
 // retention keeps it.
 func TestAWrongClockSuspendsNoDump(t *testing.T) {
 	for _, keep := range []int{1, 7} {
-		st, apply := database(t, api.ServiceSpec{
+		st := database(t, api.ServiceSpec{
 			Resource: "postgres", Volumes: []api.Volume{{Name: "data", Path: "/data"}}, Backups: keep,
 		})
-		apply(noon, state.RaiseFormat{To: state.FormatV05})
 		for _, days := range []int{-400, 1, 400, 401, 2, 3, -9000, 4} {
 			now := noon.AddDate(0, 0, days)
 			in := steps.Input{Now: now, IDs: api.NewIDs(uint64(now.Unix()))}
@@ -25,9 +24,9 @@ func TestAWrongClockSuspendsNoDump(t *testing.T) {
 				t.Fatalf("day %d: %d backups begin", days, len(cmds))
 			}
 			put := cmds[0].(state.PutBackup)
-			apply(now, put)
+			st.MustAt(now, put)
 			put.Backup.Status, put.Backup.Ended = api.BackupProved, now
-			apply(now, put)
+			st.MustAt(now, put)
 			if all := st.View().Backups(key.App, key.Service); all[0].ID != put.Backup.ID || len(all) > keep {
 				t.Fatalf("day %d: the newest of %d backups is of %s", days, len(all), all[0].Created)
 			}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestOnlyARecentBackupIsRestoredAutomatically(t *testing.T) {
-	st, apply := database(t, api.ServiceSpec{Resource: "redis", Volumes: []api.Volume{{Name: "data", Path: "/data"}},
+	st := database(t, api.ServiceSpec{Resource: "redis", Volumes: []api.Volume{{Name: "data", Path: "/data"}},
 		BackupSchedule: "*/5 * * * *", RestoreAfter: 10 * time.Minute})
 	record := &api.VolumeRecord{App: key.App, Service: key.Service, Resource: "redis", Current: api.Generation{Node: "n1"}}
 	expect := func(what string, lostAfter time.Duration, want api.BackupID) {
@@ -21,12 +21,12 @@ func TestOnlyARecentBackupIsRestoredAutomatically(t *testing.T) {
 	}
 	backUp := func(id api.BackupID, at time.Time, result api.BackupStatus) {
 		for _, status := range []api.BackupStatus{api.BackupRunning, result} {
-			apply(at, state.PutBackup{Backup: api.Backup{ID: id, App: key.App, Resource: "db", Created: at, Status: status}})
+			st.MustAt(at, state.PutBackup{Backup: api.Backup{ID: id, App: key.App, Resource: "db", Created: at, Status: status}})
 		}
 	}
 	backUp("K1", noon, api.BackupProved)
 	expect("on the only node", time.Minute, "")
-	apply(noon, state.RegisterNode{Node: api.Node{ID: "n2", Name: "two", Capacity: api.Amount{CPU: 1, Memory: api.GiB}}})
+	st.MustAt(noon, state.RegisterNode{Node: api.Node{ID: "n2", Name: "two", Capacity: api.Amount{CPU: 1, Memory: api.GiB}}})
 	expect("with another node", time.Minute, "K1")
 	backUp("K2", noon.Add(5*time.Minute), api.BackupDamaged)
 	expect("after a damaged backup", 6*time.Minute, "K1")

@@ -6,6 +6,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/steps"
 )
 
@@ -15,19 +16,11 @@ var (
 )
 
 // database returns a state with a database that has run since noon, and a function that applies further commands to it.
-func database(t *testing.T, spec api.ServiceSpec) (*state.State, func(at time.Time, cmd state.Command)) {
+func database(t *testing.T, spec api.ServiceSpec) *statetest.Rack {
 	t.Helper()
-	st, index := state.New(), uint64(0)
-	apply := func(at time.Time, cmd state.Command) {
-		t.Helper()
-		index++
-		if r := st.Apply(index, state.Entry{At: at, Actor: "rack", Command: cmd}); r.Err != nil {
-			t.Fatalf("%s: %v", cmd.Type(), r.Err)
-		}
-	}
+	st := statetest.NewWith(t, statetest.Options{Now: noon, Actor: "rack"})
 	spec.Name = key.Service
-	for _, cmd := range []state.Command{
-		state.RaiseFormat{To: state.FormatBackups},
+	st.Must(
 		state.CreateApp{App: api.App{Name: key.App}},
 		state.RegisterNode{Node: api.Node{ID: "n1", Name: "one", Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}},
 		state.CreateRelease{Release: api.Release{ID: "R1", App: key.App, Services: []api.ServiceSpec{spec}}},
@@ -36,16 +29,14 @@ func database(t *testing.T, spec api.ServiceSpec) (*state.State, func(at time.Ti
 		state.ApplyPlan{Assign: []api.Assign{{Process: "p1", Node: "n1"}}},
 		state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"p1": {State: api.StateRunning, Health: api.HealthHealthy, Started: noon}}),
 		state.SetReady{Ready: []api.ProcessID{"p1"}},
-	} {
-		apply(noon, cmd)
-	}
-	return st, apply
+	)
+	return st
 }
 
 // TestNights: the first backup of a database is made in the next night, and then there is one each night. A failed
 // backup is made again after an hour, up to triesMax times.
 func TestNights(t *testing.T) {
-	st, apply := database(t, api.ServiceSpec{Resource: "postgres", Volumes: []api.Volume{{Name: "data", Path: "/data"}}})
+	st := database(t, api.ServiceSpec{Resource: "postgres", Volumes: []api.Volume{{Name: "data", Path: "/data"}}})
 	first := NextTurn(key, "", noon)
 	if early := noon.Add(13 * time.Hour); first.Before(early) || !first.Before(early.Add(turns*turn)) {
 		t.Fatalf("the first night is at %s", first)
@@ -69,10 +60,10 @@ func TestNights(t *testing.T) {
 			t.Fatalf("at %s: %v", at, cmds)
 		}
 		put := cmds[0].(state.PutBackup)
-		apply(at, put)
+		st.MustAt(at, put)
 		expect("while it runs", at, time.Time{})
 		put.Backup.Status, put.Backup.Ended = status, at.Add(time.Minute)
-		apply(at.Add(time.Minute), put)
+		st.MustAt(at.Add(time.Minute), put)
 	}
 	expect("a new database", noon, first)
 	end(api.BackupProved, first)
@@ -97,7 +88,7 @@ func TestWhatIsNotBackedUp(t *testing.T) {
 	for what, spec := range map[string]api.ServiceSpec{
 		"no data": {Resource: "memcached"}, "no resource": {Volumes: data}, "not wanted": {Resource: "postgres", Volumes: data, Backups: -1},
 	} {
-		st, _ := database(t, spec)
+		st := database(t, spec)
 		if cmds, wake := Step(st.View(), state.Everything(), steps.Input{Now: noon.Add(100 * time.Hour), IDs: api.NewIDs(1)}); len(cmds) > 0 || !wake.IsZero() {
 			t.Errorf("%s: %v, looks again at %s", what, cmds, wake)
 		}
@@ -105,7 +96,7 @@ func TestWhatIsNotBackedUp(t *testing.T) {
 }
 
 func TestASchedule(t *testing.T) {
-	st, _ := database(t, api.ServiceSpec{
+	st := database(t, api.ServiceSpec{
 		Resource: "postgres", Volumes: []api.Volume{{Name: "data", Path: "/data"}}, BackupSchedule: "30 */6 * * *",
 	})
 	due := noon.Add(30 * time.Minute)

@@ -6,6 +6,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // TestABuildIsMadeForWhereItsAppRuns: a build is made for one platform. It is the one on which most of the built
@@ -35,22 +36,15 @@ func TestABuildIsMadeForWhereItsAppRuns(t *testing.T) {
 		"nowhere":           {"xa", []api.ServiceSpec{built(on("riscv64"))}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, index := state.New(), uint64(0)
-			apply := func(cmd state.Command) {
-				index++
-				if r := s.Apply(index, state.Entry{Command: cmd}); r.Err != nil {
-					t.Fatalf("%s: %v", cmd.Type(), r.Err)
-				}
-			}
-			apply(state.RaiseFormat{To: state.FormatPlatforms})
+			s := statetest.New(t)
 			for i, letter := range c.nodes {
 				id := api.NodeID(fmt.Sprint("n", i))
-				apply(state.RegisterNode{Node: api.Node{
+				s.Must(state.RegisterNode{Node: api.Node{
 					ID: id, Name: string(id), Capacity: api.Amount{CPU: 1000, Memory: api.GiB}, Attributes: map[string]string{"arch": map[rune]string{'x': "amd64", 'a': "arm64"}[letter]},
 				}})
 				if i == len(c.nodes)-1 && i > 0 {
 					pool := api.PoolName("small")
-					apply(state.UpdateNode{Node: id, Pool: &pool})
+					s.Must(state.UpdateNode{Node: id, Pool: &pool})
 				}
 			}
 			if got := platform(s.View(), &api.Build{App: "shop", Services: c.services}); got != c.want {

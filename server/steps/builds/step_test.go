@@ -2,10 +2,10 @@ package builds
 
 import (
 	"testing"
-	"time"
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/steps"
 )
 
@@ -21,23 +21,15 @@ func TestABuildBecomesAProcess(t *testing.T) {
 		"lost":                  {&api.ProcessStatus{State: api.StateLost, Message: "n1 is down"}, "its node was lost: n1 is down; build again"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, index := state.New(), uint64(0)
-			apply := func(cmd state.Command) {
-				index++
-				if r := s.Apply(index, state.Entry{At: time.Unix(1, 0), Command: cmd}); r.Err != nil || len(r.Dropped) > 0 {
-					t.Fatalf("%s: %v %q", cmd.Type(), r.Err, r.Dropped)
-				}
-			}
+			s := statetest.New(t)
 			step := func() []state.Command {
-				cmds, _ := Step(s.View(), state.Everything(), steps.Input{IDs: api.NewIDs(index)})
-				for _, cmd := range cmds {
-					apply(cmd)
-				}
+				cmds, _ := Step(s.View(), state.Everything(), steps.Input{IDs: api.NewIDs(s.View().Index())})
+				s.Must(cmds...)
 				return cmds
 			}
-			apply(state.CreateApp{App: api.App{Name: "shop"}})
-			apply(state.RegisterNode{Node: api.Node{ID: "n1", Name: "n1", Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
-			apply(state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}})
+			s.Must(state.CreateApp{App: api.App{Name: "shop"}})
+			s.Must(state.RegisterNode{Node: api.Node{ID: "n1", Name: "n1", Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
+			s.Must(state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}})
 			step()
 			b, _ := s.View().Build("B1")
 			p, ok := s.View().Process(b.Process)
@@ -47,9 +39,9 @@ func TestABuildBecomesAProcess(t *testing.T) {
 			if cmds := step(); len(cmds) > 0 {
 				t.Fatalf("a running build has %+v", cmds)
 			}
-			apply(state.ApplyPlan{Assign: []api.Assign{{Process: p.ID, Node: "n1"}}})
+			s.Must(state.ApplyPlan{Assign: []api.Assign{{Process: p.ID, Node: "n1"}}})
 			if c.ends != nil {
-				apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{p.ID: *c.ends}))
+				s.Must(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{p.ID: *c.ends}))
 			}
 			step()
 			if b, _ := s.View().Build("B1"); b.Failure != c.want || b.Status.Ended() != (c.want != "") {
@@ -64,15 +56,11 @@ func TestABuildBecomesAProcess(t *testing.T) {
 
 // TestAnImportedBuildNeedsNoProcess: an imported build has its images already.
 func TestAnImportedBuildNeedsNoProcess(t *testing.T) {
-	s := state.New()
-	for i, cmd := range []state.Command{
+	s := statetest.New(t)
+	s.Must(
 		state.CreateApp{App: api.App{Name: "shop"}},
 		state.CreateBuild{Build: api.Build{ID: "B1", App: "shop", Images: map[api.ServiceName]api.Image{"web": {Repository: "shop", Digest: "sha256:1"}}}},
-	} {
-		if r := s.Apply(uint64(i+1), state.Entry{At: time.Unix(1, 0), Command: cmd}); r.Err != nil {
-			t.Fatal(r.Err)
-		}
-	}
+	)
 	if cmds, _ := Step(s.View(), state.Everything(), steps.Input{IDs: api.NewIDs(1)}); len(cmds) > 0 {
 		t.Errorf("it has %+v", cmds)
 	}

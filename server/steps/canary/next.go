@@ -24,8 +24,6 @@ type Situation struct {
 	// Skip says why all clients can move at once; "" if they cannot.
 	Skip string
 	Now  time.Time
-	// Brief means that the format of the rack has no place for abandoned requests and client errors.
-	Brief bool
 }
 
 // Next returns the next step of a service, and what it waits for. The step is the same if nothing changes.
@@ -108,11 +106,7 @@ func (s *Situation) advance(next api.CanaryStep) api.CanaryStep {
 
 // record adds what was measured during the share.
 func (s *Situation) record(next api.CanaryStep) api.CanaryStep {
-	r := s.Result()
-	if s.Brief {
-		r.New.Abandoned, r.New.ClientErrors, r.Old.Abandoned, r.Old.ClientErrors = 0, 0, 0, 0
-	}
-	next.Results = append(next.Results[:len(next.Results):len(next.Results)], r)
+	next.Results = append(next.Results[:len(next.Results):len(next.Results)], s.Result())
 	return next
 }
 

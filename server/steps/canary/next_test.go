@@ -136,15 +136,12 @@ func TestQueries(t *testing.T) {
 	}
 }
 
-// TestResultsInAnOlderFormat: a rack whose upgrade is not finished judges by the new figures, and stores none of them.
-func TestResultsInAnOlderFormat(t *testing.T) {
+func TestResultsHaveAbandonedRequestsAndClientErrors(t *testing.T) {
 	fresh := api.CanaryTally{Requests: 100, Abandoned: 50, ClientErrors: 3}
-	for brief, want := range map[bool]api.CanaryFigures{true: {Requests: 100}, false: {Requests: 100, Abandoned: 50, ClientErrors: 3}} {
-		s := during(time.Minute, fresh, tally(1000, 0, time.Millisecond))
-		s.Brief = brief
-		if next, _ := Next(s); next.Worse == "" || next.Results[0].New != want {
-			t.Errorf("brief %v: %+v", brief, next)
-		}
+	want := api.CanaryFigures{Requests: 100, Abandoned: 50, ClientErrors: 3}
+	s := during(time.Minute, fresh, tally(1000, 0, time.Millisecond))
+	if next, _ := Next(s); next.Worse == "" || next.Results[0].New != want {
+		t.Errorf("%+v", next)
 	}
 }
 

@@ -11,22 +11,16 @@ import (
 	"slipway/raftstore/state"
 )
 
-func shortRack(t *testing.T) *rack {
-	r := newestRack(t, "rack.test")
-	r.apply(state.RaiseFormat{To: state.FormatV05})
-	return r
-}
-
 // issue gives the rack certificates until it requests no more, and returns the names of each.
 func (r *rack) issue() (all []string) {
 	for {
 		r.settle()
-		p := Next(r.state.View(), start)
+		p := Next(r.View(), start)
 		if len(p.Request) == 0 {
 			return all
 		}
 		id := p.Request[0]
-		r.apply(state.PutOrder{Host: id})
+		r.Must(state.PutOrder{Host: id})
 		r.certificate(id, true, p.Names(id)...)
 		all = append(all, strings.Join(p.Names(id), "+"))
 	}
@@ -40,14 +34,14 @@ func (r *rack) issues(what string, want ...string) {
 }
 
 func (r *rack) waits(app api.AppName) []api.CertificateWait {
-	v := r.state.View()
+	v := r.View()
 	a, _ := v.App(app)
 	p := Next(v, start)
 	return p.Waits(v, a, start)
 }
 
 func TestAnAppTakesOneCertificate(t *testing.T) {
-	r := shortRack(t)
+	r := rackWithCA(t, "rack.test")
 	r.deploy("shop", true, "www.test")
 	if got := r.waits("shop"); len(got) != 2 || got[0].ID != "shop.rack.test" || !got[0].Until.IsZero() {
 		t.Errorf("before the first order: %+v", got)
@@ -64,22 +58,22 @@ func TestAnAppTakesOneCertificate(t *testing.T) {
 
 // TestReleasedNamesKeepTheirCertificates: the upgrade orders nothing for them, and each is renewed as it is.
 func TestReleasedNamesKeepTheirCertificates(t *testing.T) {
-	r := newestRack(t, "rack.test")
+	r := unfinishedRackWithCA(t)
 	r.deploy("shop", true)
 	r.issues("before the upgrade", "shop.rack.test", "web.shop.rack.test")
 	r.deploy("blog", true)
-	r.apply(state.RaiseFormat{To: state.FormatV05})
+	r.FinishUpgrade()
 	r.issues("an app that was waiting", "web.blog.rack.test+blog.rack.test")
 	r.expect("the renewals", 60, "request shop.rack.test web.blog.rack.test web.shop.rack.test")
 }
 
 func TestARefusedNameHoldsNoOtherBack(t *testing.T) {
-	r := shortRack(t)
+	r := rackWithCA(t, "rack.test")
 	r.deploy("shop", true)
 	for _, want := range []int{2, 1} {
 		r.refuse("shop.rack.test")
-		p := Next(r.state.View(), start)
-		c, _ := r.state.View().Certificate("shop.rack.test")
+		p := Next(r.View(), start)
+		c, _ := r.View().Certificate("shop.rack.test")
 		if got := p.NamesToOrder(c, start); len(got) != want {
 			t.Errorf("after %d refusals: %q", c.Failures, got)
 		}
@@ -90,7 +84,7 @@ func TestARefusedNameHoldsNoOtherBack(t *testing.T) {
 
 // TestTheWeeklyLimit: an address that waits is reported, and holds back neither the wildcard nor an admin.
 func TestTheWeeklyLimit(t *testing.T) {
-	r := shortRack(t)
+	r := rackWithCA(t, "rack.test")
 	for i := range addressesMax + 2 {
 		r.deploy(api.AppName(fmt.Sprintf("app%02d", i)), true)
 	}
@@ -102,15 +96,14 @@ func TestTheWeeklyLimit(t *testing.T) {
 	if len(waits) != 1 || !waits[0].Until.Equal(start.Add(week)) {
 		t.Fatalf("the last app: %+v", waits)
 	}
-	r.apply(state.FailCertificate{Host: waits[0].ID})
-	r.index++
-	r.state.Apply(r.index, state.Entry{At: start.Add(time.Minute), Command: state.RenewCertificate{ID: waits[0].ID}})
-	if got := Next(r.state.View(), start.Add(time.Minute)).Request; !slices.Equal(got, []string{waits[0].ID}) {
+	r.Must(state.FailCertificate{Host: waits[0].ID})
+	r.MustAt(start.Add(time.Minute), state.RenewCertificate{ID: waits[0].ID})
+	if got := Next(r.View(), start.Add(time.Minute)).Request; !slices.Equal(got, []string{waits[0].ID}) {
 		t.Errorf("after certs renew: %q", got)
 	}
-	r.apply(state.ConfigureRack{Rack: state.Rack{Name: "test", Domain: "rack.test", HTTPSPort: 443}})
-	r.apply(state.PutServer{Server: api.Server{ID: "s1", Raft: "s1", Formats: state.Formats(), Registry: "192.0.2.1:7421"}})
-	r.apply(state.PublishConsole{Name: "console"})
+	r.Must(state.ConfigureRack{Rack: state.Rack{Name: "test", Domain: "rack.test", HTTPSPort: 443}})
+	r.Must(state.PutServer{Server: api.Server{ID: "s1", Raft: "s1", Formats: state.Formats(), Registry: "192.0.2.1:7421"}})
+	r.Must(state.PublishConsole{Name: "console"})
 	r.issues("the console", "console.rack.test")
 	r.setProvider()
 	r.issues("a provider", "*.rack.test")
@@ -121,13 +114,13 @@ func TestTheWeeklyLimit(t *testing.T) {
 
 // TestAliasesLeaveRoom: with a wildcard, names that are not printed get few certificates, and those of previews none.
 func TestAliasesLeaveRoom(t *testing.T) {
-	r := shortRack(t)
+	r := rackWithCA(t, "rack.test")
 	r.setProvider()
 	r.deploy("shop", true)
 	r.issues("the first app", "*.rack.test", "web.shop.rack.test")
 	for pull := 1; pull <= 60; pull++ {
 		name := state.PreviewName("shop", pull)
-		r.apply(state.CreateApp{App: api.App{Name: name, Preview: &api.PreviewOf{App: "shop", Pull: pull}}})
+		r.Must(state.CreateApp{App: api.App{Name: name, Preview: &api.PreviewOf{App: "shop", Pull: pull}}})
 		r.deploy(name, true)
 		if waits := r.waits(name); waits != nil {
 			t.Fatalf("%s: %+v", name, waits)

@@ -8,56 +8,47 @@ import (
 	"slipway/api"
 	"slipway/internal/condition"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/steps"
 )
 
 // rack has nodes that are named by one letter each.
 type rack struct {
-	*state.State
+	*statetest.Rack
 	t     *testing.T
-	now   time.Time
 	watch Watch
 }
 
 func newRack(t *testing.T, nodes string) *rack {
-	r := &rack{State: state.New(), t: t, now: time.Unix(1e9, 0)}
-	r.must(state.RaiseFormat{To: state.FormatNewest}, state.CreateApp{App: api.App{Name: "shop"}})
+	r := &rack{Rack: statetest.New(t), t: t}
+	r.Must(state.CreateApp{App: api.App{Name: "shop"}})
 	for _, id := range nodes {
-		r.must(state.RegisterNode{Node: api.Node{ID: api.NodeID(id), Name: string(id), Router: true,
+		r.Must(state.RegisterNode{Node: api.Node{ID: api.NodeID(id), Name: string(id), Router: true,
 			Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}})
 	}
 	r.newTable(nodes)
 	return r
 }
 
-func (r *rack) must(cmds ...state.Command) {
-	r.t.Helper()
-	for _, c := range cmds {
-		if err := r.Apply(r.View().Index()+1, state.Entry{At: r.now, Command: c}).Err; err != nil {
-			r.t.Fatal(err)
-		}
-	}
-}
-
 // newTable changes the routes, and lets some routers acknowledge that.
 func (r *rack) newTable(nodes string) {
 	host := strings.Repeat("a", int(r.View().Index()))
-	r.must(state.SetRoutes{App: "shop",
+	r.Must(state.SetRoutes{App: "shop",
 		Routes: []api.Route{{Key: api.ServiceKey{App: "shop", Service: "web"}, Hosts: []string{host}}}})
 	for _, id := range nodes {
-		r.must(state.AckRoutes{Node: api.NodeID(id), Version: r.View().RoutesVersion()})
+		r.Must(state.AckRoutes{Node: api.NodeID(id), Version: r.View().RoutesVersion()})
 	}
 }
 
 // after lets time pass, runs the step only when it asks for that, and checks the conditions.
 func (r *rack) after(d time.Duration, want string) {
 	r.t.Helper()
-	end := r.now.Add(d)
-	for ; !r.now.IsZero() && !r.now.After(end); r.now = r.watch.Due {
-		cmds, _ := r.watch.Step(r.View(), state.Changes{}, steps.Input{Now: r.now})
-		r.must(cmds...)
+	end := r.Now.Add(d)
+	for ; !r.Now.IsZero() && !r.Now.After(end); r.Now = r.watch.Due {
+		cmds, _ := r.watch.Step(r.View(), state.Changes{}, steps.Input{Now: r.Now})
+		r.Must(cmds...)
 	}
-	r.now = end
+	r.Now = end
 	var got []string
 	for n := range r.View().Nodes() {
 		for _, c := range n.Conditions {
@@ -74,7 +65,7 @@ func TestALateRouter(t *testing.T) {
 	r.newTable("")
 	r.after(time.Minute, "") // no router has got the table
 	for range 5 {            // c is always one table behind
-		r.must(state.AckRoutes{Node: "c", Version: r.View().RoutesVersion()})
+		r.Must(state.AckRoutes{Node: "c", Version: r.View().RoutesVersion()})
 		r.newTable("ab")
 		r.after(15*time.Second, "")
 	}
@@ -101,7 +92,7 @@ func TestTheRightEndOfABrokenPathIsBlamed(t *testing.T) {
 			for _, to := range report[2:] {
 				cmd.Paths.Broken = append(cmd.Paths.Broken, api.BrokenPath{To: api.NodeID(to)})
 			}
-			r.must(cmd)
+			r.Must(cmd)
 		}
 		r.after(time.Second, "") // the nodes have only just arrived
 		version := r.View().RoutesVersion()
@@ -111,7 +102,7 @@ func TestTheRightEndOfABrokenPathIsBlamed(t *testing.T) {
 			t.Errorf("%s: table %d, after %d, sends away the visitors of %s", c.reports, table.Version, version, table.DrainingNodes)
 		}
 		for _, id := range c.nodes {
-			r.must(state.ReportPaths{Node: api.NodeID(id)})
+			r.Must(state.ReportPaths{Node: api.NodeID(id)})
 		}
 		r.after(0, "")
 	}
@@ -133,11 +124,11 @@ func TestAFlappingNode(t *testing.T) {
 		for range flapCount {
 			r.after(c.gap, "")
 			for _, id := range c.cut {
-				r.must(state.MarkSilent{Node: api.NodeID(id), From: api.NodeReady, To: api.NodeUnreachable})
+				r.Must(state.MarkSilent{Node: api.NodeID(id), From: api.NodeReady, To: api.NodeUnreachable})
 				if len(c.cut) > 1 {
 					r.after(time.Second, "") // the leader notices one after the other
 				}
-				r.must(state.SetNodeStatus{Node: api.NodeID(id), Status: api.NodeReady})
+				r.Must(state.SetNodeStatus{Node: api.NodeID(id), Status: api.NodeReady})
 			}
 		}
 		r.after(4*time.Minute, c.want)
@@ -151,14 +142,14 @@ func TestACutOffNodeWithADatabaseKeepsItsVisitors(t *testing.T) {
 		key := api.ServiceKey{App: "shop", Service: "resource-db"}
 		spec := api.ServiceSpec{Name: key.Service, Resource: "postgres", Singleton: true, Scale: api.Scale{Count: 1},
 			Volumes: []api.Volume{{Name: "data", Path: "/data"}}}
-		r.must(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{spec}}},
+		r.Must(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{spec}}},
 			state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}},
 			state.SetWant{Key: key, Want: []api.Want{{Release: "R1", Count: 1}}},
 			state.ApplyPlan{Place: []api.Group{{Key: key, Release: "R1", Copies: []api.Copy{{ID: "p1", Slot: 1, Node: node}}}}})
 		for _, accuser := range []api.NodeID{"a", "b"} {
 			report := state.ReportPaths{Node: accuser}
 			report.Paths.Broken = []api.BrokenPath{{To: "c"}}
-			r.must(report)
+			r.Must(report)
 		}
 		r.after(retestMax+time.Second, want)
 	}

@@ -7,24 +7,18 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/steps"
 )
 
 // TestOnlyAgentsLeave: on a draining node, this step stops only the copies that run once on every node. The rollout
 // replaces other copies, and one-offs run to their end.
 func TestOnlyAgentsLeave(t *testing.T) {
-	s, index := state.New(), uint64(0)
-	apply := func(cmd state.Command) {
-		t.Helper()
-		index++
-		if r := s.Apply(index, state.Entry{At: time.Unix(int64(index), 0), Command: cmd}); r.Err != nil || len(r.Dropped) > 0 {
-			t.Fatalf("%s: %v %q", cmd.Type(), r.Err, r.Dropped)
-		}
-	}
-	apply(state.CreateApp{App: api.App{Name: "shop"}})
-	apply(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{{Name: "web"}, {Name: "logs", Agent: true}}}})
+	s := statetest.NewWith(t, statetest.Options{Tick: time.Second})
+	s.Must(state.CreateApp{App: api.App{Name: "shop"}})
+	s.Must(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{{Name: "web"}, {Name: "logs", Agent: true}}}})
 	for _, id := range []api.NodeID{"n1", "n2"} {
-		apply(state.RegisterNode{Node: api.Node{ID: id, Name: string(id), Capacity: api.Amount{CPU: 1, Memory: 1}}})
+		s.Must(state.RegisterNode{Node: api.Node{ID: id, Name: string(id), Capacity: api.Amount{CPU: 1, Memory: 1}}})
 		for _, p := range []api.Process{
 			{Service: "web", Kind: api.KindService}, {Service: "logs", Kind: api.KindService}, {Service: "logs", Kind: api.KindRun},
 		} {
@@ -33,21 +27,21 @@ func TestOnlyAgentsLeave(t *testing.T) {
 			if id == "n2" {
 				p.Slot = 2
 			}
-			apply(state.CreateProcess{Process: p})
-			apply(state.ApplyPlan{Assign: []api.Assign{{Process: p.ID, Node: id}}})
+			s.Must(state.CreateProcess{Process: p})
+			s.Must(state.ApplyPlan{Assign: []api.Assign{{Process: p.ID, Node: id}}})
 		}
 	}
 	if cmds, _ := Step(s.View(), state.Everything(), steps.Input{}); len(cmds) > 0 {
 		t.Fatalf("no node drains: %+v", cmds)
 	}
 	yes := true
-	apply(state.UpdateNode{Node: "n1", Draining: &yes})
+	s.Must(state.UpdateNode{Node: "n1", Draining: &yes})
 	cmds, _ := Step(s.View(), state.Everything(), steps.Input{})
 	want := state.StopProcess{Process: "n1-logs-service", Reason: "node n1 is draining"}
 	if len(cmds) != 1 || cmds[0] != want {
 		t.Fatalf("decided %+v, want %+v", cmds, want)
 	}
-	apply(cmds[0])
+	s.Must(cmds[0])
 	if cmds, _ := Step(s.View(), state.Everything(), steps.Input{}); len(cmds) > 0 {
 		t.Fatalf("decided again: %+v", cmds)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/steps"
 )
 
@@ -17,52 +18,39 @@ const vip, host = "192.0.2.50", "*.apps.test"
 
 // rack has the nodes n1, n2, … at 192.0.2.1, 192.0.2.2, …, and a DNS provider.
 type rack struct {
+	*statetest.Rack
 	t      *testing.T
-	state  *state.State
-	now    time.Time
 	listed []Record
 }
 
 func newRack(t *testing.T, nodes int) *rack {
-	r := &rack{t: t, state: state.New(), now: time.Unix(1e9, 0)}
-	r.apply(state.RaiseFormat{To: state.FormatEdge})
+	r := &rack{Rack: statetest.NewWith(t, statetest.Options{Actor: "rack"}), t: t}
 	for i := 1; i <= nodes; i++ {
 		r.join(api.NodeID(fmt.Sprint("n", i)), fmt.Sprint("192.0.2.", i))
 	}
 	return r
 }
 
-func (r *rack) try(cmd state.Command) *api.Error {
-	return r.state.Apply(r.state.View().Index()+1, state.Entry{At: r.now, Actor: "rack", Command: cmd}).Err
-}
-
-func (r *rack) apply(cmd state.Command) {
-	r.t.Helper()
-	if err := r.try(cmd); err != nil {
-		r.t.Fatalf("%+v: %v", cmd, err)
-	}
-}
-
 func (r *rack) join(id api.NodeID, addr string) {
-	r.apply(state.RegisterNode{Node: api.Node{ID: id, Name: string(id), Addr: addr, Router: true, BootID: "b",
+	r.Must(state.RegisterNode{Node: api.Node{ID: id, Name: string(id), Addr: addr, Router: true, BootID: "b",
 		Capacity: api.Amount{CPU: 1000, Memory: api.GiB}, Attributes: map[string]string{api.AttributeFormat: "12"}}})
 }
 
-func (r *rack) drain(id api.NodeID) { r.apply(state.UpdateNode{Node: id, Draining: new(true)}) }
+func (r *rack) drain(id api.NodeID) { r.Must(state.UpdateNode{Node: id, Draining: new(true)}) }
 
-func (r *rack) down(id api.NodeID) { r.apply(state.SetNodeStatus{Node: id, Status: api.NodeDown}) }
+func (r *rack) down(id api.NodeID) { r.Must(state.SetNodeStatus{Node: id, Status: api.NodeDown}) }
 
 func (r *rack) report(id api.NodeID, s api.FloatingState, problem string) {
-	r.apply(state.ReportEdge{Node: id, Report: api.EdgeReport{
+	r.Must(state.ReportEdge{Node: id, Report: api.EdgeReport{
 		Floating: []api.FloatingReport{{Addr: vip, State: s, MAC: "mac-" + string(id), Problem: problem}}}})
 }
 
 // floats returns a rack in which n1 holds the address.
 func floats(t *testing.T, nodes int) *rack {
 	r := newRack(t, nodes)
-	r.apply(state.PutFloating{Addr: vip, Pool: api.DefaultPool})
+	r.Must(state.PutFloating{Addr: vip, Pool: api.DefaultPool})
 	r.roles("") // no node has said that it can
-	for n := range r.state.View().Nodes() {
+	for n := range r.View().Nodes() {
 		r.report(n.ID, api.FloatingReady, "")
 	}
 	r.step()
@@ -75,11 +63,11 @@ func floats(t *testing.T, nodes int) *rack {
 func (r *rack) step() (wake time.Time) {
 	r.t.Helper()
 	for range 5 {
-		cmds, wake := Float(r.state.View(), state.Changes{}, steps.Input{Now: r.now})
+		cmds, wake := Float(r.View(), state.Changes{}, steps.Input{Now: r.Now})
 		if len(cmds) == 0 {
 			return wake
 		}
-		r.apply(cmds[0])
+		r.Must(cmds[0])
 	}
 	r.t.Fatal("the step never ends")
 	return wake
@@ -89,7 +77,7 @@ func (r *rack) step() (wake time.Time) {
 func (r *rack) roles(want string) {
 	r.t.Helper()
 	r.step()
-	f := r.state.View().RouteTable().Floating[0]
+	f := r.View().RouteTable().Floating[0]
 	if got := strings.TrimRight(fmt.Sprintf("%s %s %s", f.Holder, f.Deputy, f.FromMAC), " "); got != want {
 		r.t.Fatalf("holder, deputy and previous holder are %q, want %q", got, want)
 	}
@@ -97,17 +85,17 @@ func (r *rack) roles(want string) {
 
 func (r *rack) status(want api.FloatingState, problem string) {
 	r.t.Helper()
-	f, _ := r.state.View().Floating(vip)
-	if s := Status(r.state.View(), f); s.State != want || s.Problem != problem {
+	f, _ := r.View().Floating(vip)
+	if s := Status(r.View(), f); s.State != want || s.Problem != problem {
 		r.t.Fatalf("the address is %s %q, want %s %q", s.State, s.Problem, want, problem)
 	}
 }
 
 func (r *rack) traffic(id api.NodeID, awaits bool, reason string) {
 	r.t.Helper()
-	n, _ := r.state.View().Node(id)
-	list := Traffic(r.state.View(), n)
-	if Awaits(r.state.View(), n) != awaits || !strings.Contains(fmt.Sprint(list), reason) || reason == "" && len(list) > 0 {
+	n, _ := r.View().Node(id)
+	list := Traffic(r.View(), n)
+	if Awaits(r.View(), n) != awaits || !strings.Contains(fmt.Sprint(list), reason) || reason == "" && len(list) > 0 {
 		r.t.Fatalf("traffic of %s: %v, want %q and that a drain waits: %t", id, list, reason, awaits)
 	}
 }
@@ -115,18 +103,18 @@ func (r *rack) traffic(id api.NodeID, awaits bool, reason string) {
 func TestAnAddressLeavesAHolderThatFails(t *testing.T) {
 	for name, fail := range map[string]func(*rack){
 		"down":    func(r *rack) { r.down("n1") },
-		"router":  func(r *rack) { r.apply(state.ReportEdge{Node: "n1", Report: api.EdgeReport{RouterProblem: "gone"}}) },
+		"router":  func(r *rack) { r.Must(state.ReportEdge{Node: "n1", Report: api.EdgeReport{RouterProblem: "gone"}}) },
 		"link":    func(r *rack) { r.report("n1", api.FloatingUnable, "its link is down") },
-		"removed": func(r *rack) { r.apply(state.RemoveNode{Node: "n1"}) },
+		"removed": func(r *rack) { r.Must(state.RemoveNode{Node: "n1"}) },
 		"deputy":  func(r *rack) { r.report("n2", api.FloatingHeld, "") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := floats(t, 3)
 			r.roles("n1 n2")
-			before := r.state.View().RouteTable()
+			before := r.View().RouteTable()
 			fail(r)
 			r.roles("n2 n3")
-			if now := r.state.View().RouteTable(); now.Version <= before.Version || now.Floating[0].Term <= before.Floating[0].Term {
+			if now := r.View().RouteTable(); now.Version <= before.Version || now.Floating[0].Term <= before.Floating[0].Term {
 				t.Errorf("the table was %+v, and is %+v", before, now)
 			}
 			if name != "removed" {
@@ -146,7 +134,7 @@ func TestHeldIsNotSaidOfAnAddressThatNobodyServes(t *testing.T) {
 	r.down("n1")
 	r.roles("n1") // it may only have lost the servers
 	r.status(api.FloatingUnable, "node n1 is down")
-	r.apply(state.RemoveNode{Node: "n1"})
+	r.Must(state.RemoveNode{Node: "n1"})
 	r.roles("")
 	r.status(api.FloatingUnable, "pool default has no node")
 }
@@ -169,10 +157,10 @@ func TestADrainWaitsForTheAddress(t *testing.T) {
 
 	r.report("n2", api.FloatingFinishing, "")
 	r.report("n3", api.FloatingHeld, "")
-	if wake := r.step(); !wake.Equal(r.now.Add(FinishMax)) {
+	if wake := r.step(); !wake.Equal(r.Now.Add(FinishMax)) {
 		t.Errorf("the step looks again at %s", wake)
 	}
-	r.now = r.now.Add(FinishMax)
+	r.Now = r.Now.Add(FinishMax)
 	r.roles("n3")
 	r.drain("n3")
 	r.roles("n3")
@@ -205,25 +193,25 @@ func TestADeputyThatHearsNobody(t *testing.T) {
 
 func TestAddressesThatCannotFloat(t *testing.T) {
 	r := newRack(t, 1)
-	r.apply(state.ConfigureRack{Rack: state.Rack{Name: "r", ClusterID: "c", Network: "10.192.0.0/10"}})
+	r.Must(state.ConfigureRack{Rack: state.Rack{Name: "r", ClusterID: "c", Network: "10.192.0.0/10"}})
 	for _, addr := range []string{"", "0.0.0.0", "127.0.0.1", "224.0.0.1", "fe80::1", "2001:db8::1%eth0", "10.192.0.9", "192.0.2.1"} {
-		if r.try(state.PutFloating{Addr: addr, Pool: api.DefaultPool}) == nil {
+		if r.Try(state.PutFloating{Addr: addr, Pool: api.DefaultPool}).Err == nil {
 			t.Errorf("%q can float", addr)
 		}
 	}
 }
 
 func (r *rack) name(adopt bool) {
-	r.apply(state.PutDNSName{Name: api.DNSName{Name: host, Pool: api.DefaultPool, TTL: time.Minute, Adopt: adopt}})
+	r.Must(state.PutDNSName{Name: api.DNSName{Name: host, Pool: api.DefaultPool, TTL: time.Minute, Adopt: adopt}})
 }
 
 // records carries out plans until there is nothing to change, and compares the addresses at the provider.
 func (r *rack) records(want string) *api.DNSName {
 	r.t.Helper()
 	for range 5 {
-		name, _ := r.state.View().DNSName(host)
-		p := Records(r.state.View(), name, r.listed, r.now)
-		r.apply(state.NoteRecords{Name: host, Records: p.Note})
+		name, _ := r.View().DNSName(host)
+		p := Records(r.View(), name, r.listed, r.Now)
+		r.Must(state.NoteRecords{Name: host, Records: p.Note})
 		for _, c := range slices.Concat(p.Remove, p.Put) {
 			r.listed = slices.DeleteFunc(r.listed, func(l Record) bool { return l.Addr == c.Addr })
 		}
@@ -240,7 +228,7 @@ func (r *rack) records(want string) *api.DNSName {
 		if slices.Sort(got); strings.Join(got, " ") != want {
 			r.t.Fatalf("the provider has %q, want %q", got, want)
 		}
-		name, _ = r.state.View().DNSName(host)
+		name, _ = r.View().DNSName(host)
 		return name
 	}
 	r.t.Fatal("the plans never end")
@@ -249,19 +237,19 @@ func (r *rack) records(want string) *api.DNSName {
 
 func TestRecordsFollowTheRoutersButTheLastStays(t *testing.T) {
 	r := newRack(t, 3)
-	r.apply(state.UpdateNode{Node: "n1", Label: map[string]string{api.LabelPublicIPv6: "2001:DB8::1"}})
+	r.Must(state.UpdateNode{Node: "n1", Label: map[string]string{api.LabelPublicIPv6: "2001:DB8::1"}})
 	r.name(false)
 	r.records(".1 .2 .3 2001:db8::1")
 	r.down("n1")
 	r.records(".2 .3 2001:db8::1")
-	r.apply(state.ReportEdge{Node: "n2", Report: api.EdgeReport{RouterProblem: "gone"}})
+	r.Must(state.ReportEdge{Node: "n2", Report: api.EdgeReport{RouterProblem: "gone"}})
 	r.records(".3 2001:db8::1")
 	r.down("n3")
 	if name := r.records(".3 2001:db8::1"); !strings.Contains(name.Problem, "no node of pool default has a healthy router") {
 		t.Errorf("problem: %q", name.Problem)
 	}
-	r.apply(state.RemoveNode{Node: "n1"})
-	r.apply(state.ReportEdge{Node: "n2"})
+	r.Must(state.RemoveNode{Node: "n1"})
+	r.Must(state.ReportEdge{Node: "n2"})
 	if name := r.records(".2"); name.Problem != "" {
 		t.Errorf("problem: %q", name.Problem)
 	}
@@ -274,14 +262,14 @@ func TestADrainWaitsForResolvers(t *testing.T) {
 	r.drain("n1")
 	r.traffic("n1", true, "it has a record for 192.0.2.1")
 	r.records(".2")
-	r.now = r.now.Add(time.Minute)
+	r.Now = r.Now.Add(time.Minute)
 	r.records(".2")
 	r.traffic("n1", true, "resolvers may have it")
-	r.now = r.now.Add(spread)
+	r.Now = r.Now.Add(spread)
 	r.records(".2")
 	r.traffic("n1", false, "")
 	late := api.NameRecords{Records: []api.NodeRecord{{Addr: "192.0.2.1", Node: "n1", State: api.RecordAdding}}}
-	if r.try(state.NoteRecords{Name: host, Records: late}) == nil {
+	if r.Try(state.NoteRecords{Name: host, Records: late}).Err == nil {
 		t.Error("a plan from before the drain gives the node a record")
 	}
 	r.drain("n2")
@@ -302,7 +290,7 @@ func TestRecordsOfOthersStay(t *testing.T) {
 	if name := r.records(".2 .3 198.51.100.9"); name.Adopt || slices.ContainsFunc(r.listed, func(l Record) bool { return l.TTL != time.Hour }) {
 		t.Errorf("it adopts for ever, or has changed the TTL of others: %+v, %v", name, r.listed)
 	}
-	r.now = r.now.Add(time.Hour)
+	r.Now = r.Now.Add(time.Hour)
 	r.records(".2 .3 198.51.100.9")
 	r.traffic("n1", true, "resolvers may have it")
 }
@@ -316,7 +304,7 @@ func TestADrainWaitsForAnEarlierTTL(t *testing.T) {
 	}
 	r.drain("n1")
 	r.records(".2")
-	r.now = r.now.Add(time.Hour)
+	r.Now = r.Now.Add(time.Hour)
 	r.records(".2")
 	r.traffic("n1", true, "resolvers may have it")
 }
@@ -328,7 +316,7 @@ func TestWhichAddressesGetRecords(t *testing.T) {
 	r.join("n3", "127.0.0.1")
 	r.name(false)
 	r.records("10.0.0.1 10.0.0.2")
-	r.apply(state.UpdateNode{Node: "n1", Label: map[string]string{api.LabelPublicIPv4: "192.0.2.1"}})
+	r.Must(state.UpdateNode{Node: "n1", Label: map[string]string{api.LabelPublicIPv4: "192.0.2.1"}})
 	r.records(".1") // n2 is behind NAT
 
 	r = newRack(t, 9)

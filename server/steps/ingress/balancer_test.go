@@ -65,21 +65,21 @@ func TestBalancedCopies(t *testing.T) {
 	w := newRack(t, balanced("db", 5432))
 	w.process("a", "db", api.HealthHealthy)
 	w.step()
-	r := w.state.View().Routes("shop")[0]
+	r := w.View().Routes("shop")[0]
 	if len(r.Hosts) != 0 || r.Scheme != api.SchemeTCP || len(r.Targets) != 1 || r.Targets[0].Addr != "10.0.0.1:0" || r.Balancers[0].PortOf("a") != 5433 {
 		t.Fatalf("route %+v", r)
 	}
-	if p, _ := w.state.View().Process("a"); p.Ready {
+	if p, _ := w.View().Process("a"); p.Ready {
 		t.Error("the copy is ready before a router knows it")
 	}
 
 	next := balanced("db", 5432)
 	next.Balancers[0].Target = 9000
-	w.apply(state.CreateRelease{Release: api.Release{ID: "R2", App: "shop", Services: []api.ServiceSpec{next}}})
+	w.Must(state.CreateRelease{Release: api.Release{ID: "R2", App: "shop", Services: []api.ServiceSpec{next}}})
 	key := api.ServiceKey{App: "shop", Service: "db"}
-	w.apply(state.SetWant{Key: key, Want: []api.Want{{Release: "R2", Count: 1}, {Release: "R1", Count: 1}}})
+	w.Must(state.SetWant{Key: key, Want: []api.Want{{Release: "R2", Count: 1}, {Release: "R1", Count: 1}}})
 	w.step()
-	if r := w.state.View().Routes("shop")[0]; r.Balancers[0].Target != 9000 || r.Balancers[0].PortOf("a") != 5433 || r.Balancers[0].PortOf("b") != 9000 {
+	if r := w.View().Routes("shop")[0]; r.Balancers[0].Target != 9000 || r.Balancers[0].PortOf("a") != 5433 || r.Balancers[0].PortOf("b") != 9000 {
 		t.Errorf("balancer %+v", r.Balancers[0])
 	}
 }

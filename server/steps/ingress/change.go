@@ -11,16 +11,13 @@ import (
 // are more, only the change is written.
 const wholeMax = 1000
 
-// changeFormat is the first format that supports state.ChangeRoutes.
-const changeFormat = 3
-
 // change returns the command that changes the routes of an app to want.
 func change(v *state.View, app api.AppName, want []api.Route) state.Command {
 	targets := 0
 	for _, r := range want {
 		targets += len(r.Targets)
 	}
-	if targets <= wholeMax || v.Format() < changeFormat {
+	if targets <= wholeMax {
 		return state.SetRoutes{App: app, Routes: want}
 	}
 	cmd := state.ChangeRoutes{App: app}

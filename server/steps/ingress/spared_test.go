@@ -22,8 +22,8 @@ func TestWhichFailingCopiesKeepTheirTraffic(t *testing.T) {
 		"busy busy elsewhere": "c", "500 500 other": "c", "busy busy other": "c",
 	} {
 		w := newRack(t, web())
-		w.apply(state.RegisterNode{Node: api.Node{ID: "n2", Name: "n2", Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
-		w.apply(state.CreateRelease{Release: api.Release{ID: "R2", App: "shop", Services: []api.ServiceSpec{web()}}})
+		w.Must(state.RegisterNode{Node: api.Node{ID: "n2", Name: "n2", Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
+		w.Must(state.CreateRelease{Release: api.Release{ID: "R2", App: "shop", Services: []api.ServiceSpec{web()}}})
 		for i, check := range strings.Fields(checks) {
 			p := api.Process{ID: api.ProcessID(rune('a' + i)), App: "shop", Service: "web", Kind: api.KindService, Release: "R1", Slot: i + 1}
 			node := api.NodeID("n1")
@@ -36,18 +36,18 @@ func TestWhichFailingCopiesKeepTheirTraffic(t *testing.T) {
 			case o.Probe != nil:
 				o.Health = api.HealthUnhealthy
 			}
-			w.apply(state.CreateProcess{Process: p})
-			w.apply(state.ApplyPlan{Assign: []api.Assign{{Process: p.ID, Node: node}}})
+			w.Must(state.CreateProcess{Process: p})
+			w.Must(state.ApplyPlan{Assign: []api.Assign{{Process: p.ID, Node: node}}})
 			if check != "new" {
-				w.apply(state.SetReady{Ready: []api.ProcessID{p.ID}})
+				w.Must(state.SetReady{Ready: []api.ProcessID{p.ID}})
 			}
-			w.apply(state.Reporting(node, map[api.ProcessID]api.ProcessStatus{p.ID: o}))
+			w.Must(state.Reporting(node, map[api.ProcessID]api.ProcessStatus{p.ID: o}))
 		}
 		w.step()
 		w.ack("n1")
 		w.step()
 		got := ""
-		for _, target := range w.state.View().Routes("shop")[0].Targets {
+		for _, target := range w.View().Routes("shop")[0].Targets {
 			got += string(target.Process)
 			if p := w.get(target.Process); p.Ready != (p.Observed.Probe == nil) {
 				t.Errorf("%s: %s is ready: %t", checks, p.ID, p.Ready)

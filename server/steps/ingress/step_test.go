@@ -9,63 +9,53 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/steps"
 )
 
 // rack is a state whose commands are applied at a virtual time.
 type rack struct {
-	t     *testing.T
-	state *state.State
-	index uint64
-	now   time.Time
+	*statetest.Rack
+	t *testing.T
 }
 
 // newRack returns a rack with a router, and with an app whose release has the given services.
 func newRack(t *testing.T, services ...api.ServiceSpec) *rack {
-	w := &rack{t: t, state: state.New(), now: time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)}
-	w.apply(state.ConfigureRack{Rack: state.Rack{Domain: "rack.test"}})
-	w.apply(state.CreateApp{App: api.App{Name: "shop"}})
-	w.apply(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: services}})
+	w := &rack{Rack: statetest.NewWith(t, statetest.Options{Now: time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)}), t: t}
+	w.Must(state.CreateApp{App: api.App{Name: "shop"}})
+	w.Must(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: services}})
 	w.router("n1")
 	for _, s := range services {
-		w.apply(state.SetWant{Key: api.ServiceKey{App: "shop", Service: s.Name}, Want: []api.Want{{Release: "R1", Count: 9}}})
+		w.Must(state.SetWant{Key: api.ServiceKey{App: "shop", Service: s.Name}, Want: []api.Want{{Release: "R1", Count: 9}}})
 	}
 	return w
 }
 
-func (w *rack) apply(c state.Command) {
-	w.t.Helper()
-	w.index++
-	if r := w.state.Apply(w.index, state.Entry{At: w.now, Command: c}); r.Err != nil || len(r.Dropped) > 0 {
-		w.t.Fatalf("%s: %v %q", c.Type(), r.Err, r.Dropped)
-	}
-}
-
 func (w *rack) router(id api.NodeID) {
-	w.apply(state.RegisterNode{Node: api.Node{ID: id, Name: string(id), Router: true, Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
+	w.Must(state.RegisterNode{Node: api.Node{ID: id, Name: string(id), Router: true, Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
 }
 
 // process adds a running process.
 func (w *rack) process(id api.ProcessID, service api.ServiceName, health api.HealthState) {
-	w.apply(state.CreateProcess{Process: api.Process{ID: id, App: "shop", Service: service, Kind: api.KindService, Release: "R1", Slot: int(id[0])}})
-	w.apply(state.ApplyPlan{Assign: []api.Assign{{Process: id, Node: "n1"}}})
+	w.Must(state.CreateProcess{Process: api.Process{ID: id, App: "shop", Service: service, Kind: api.KindService, Release: "R1", Slot: int(id[0])}})
+	w.Must(state.ApplyPlan{Assign: []api.Assign{{Process: id, Node: "n1"}}})
 	w.report(id, health)
 }
 
 func (w *rack) report(id api.ProcessID, health api.HealthState) {
-	o := api.ProcessStatus{State: api.StateRunning, Health: health, Addr: "10.0.0.1", Started: w.now}
+	o := api.ProcessStatus{State: api.StateRunning, Health: health, Addr: "10.0.0.1", Started: w.Now}
 	if health == api.HealthHealthy {
-		o.Healthy = w.now
+		o.Healthy = w.Now
 	}
-	w.apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{id: o}))
+	w.Must(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{id: o}))
 }
 
 // step takes one step and applies it.
 func (w *rack) step() (cmds []state.Command, wake time.Time) {
 	w.t.Helper()
-	cmds, wake = Step(w.state.View(), state.Everything(), steps.Input{Now: w.now})
+	cmds, wake = Step(w.View(), state.Everything(), steps.Input{Now: w.Now})
 	for _, c := range cmds {
-		w.apply(c)
+		w.Must(c)
 	}
 	return cmds, wake
 }
@@ -81,11 +71,11 @@ func (w *rack) expectIdle(why string) time.Time {
 }
 
 func (w *rack) ack(node api.NodeID, draining ...api.ProcessID) {
-	w.apply(state.AckRoutes{Node: node, Version: w.state.View().RoutesVersion(), Draining: draining})
+	w.Must(state.AckRoutes{Node: node, Version: w.View().RoutesVersion(), Draining: draining})
 }
 
 func (w *rack) get(id api.ProcessID) *api.Process {
-	p, ok := w.state.View().Process(id)
+	p, ok := w.View().Process(id)
 	if !ok {
 		w.t.Fatalf("process %s is gone", id)
 	}
@@ -104,7 +94,7 @@ func TestAProcessIsReadyWhenEveryRouterKnowsIt(t *testing.T) {
 	w.expectIdle("not healthy yet")
 	w.report("a", api.HealthHealthy)
 	w.step()
-	if n := len(w.state.View().Routes("shop")[0].Targets); n != 1 {
+	if n := len(w.View().Routes("shop")[0].Targets); n != 1 {
 		t.Fatalf("%d targets, want 1", n)
 	}
 	w.expectIdle("no router has it")
@@ -119,7 +109,7 @@ func TestAProcessIsReadyWhenEveryRouterKnowsIt(t *testing.T) {
 	w.expectIdle("a router that joins takes nothing back")
 	w.report("a", api.HealthUnhealthy)
 	w.step()
-	if w.get("a").Ready || len(w.state.View().Routes("shop")[0].Targets) != 0 {
+	if w.get("a").Ready || len(w.View().Routes("shop")[0].Targets) != 0 {
 		t.Error("an unhealthy process is ready or a target")
 	}
 	w.expectIdle("settled")
@@ -132,7 +122,7 @@ func TestARouterThatIsDownIsNotWaitedFor(t *testing.T) {
 	w.step()
 	w.ack("n1")
 	w.expectIdle("n2 is silent")
-	w.apply(state.SetNodeStatus{Node: "n2", Status: api.NodeDown, Reason: "silent"})
+	w.Must(state.SetNodeStatus{Node: "n2", Status: api.NodeDown, Reason: "silent"})
 	w.step()
 	if !w.get("a").Ready {
 		t.Error("a router that is down holds the process back")
@@ -142,10 +132,10 @@ func TestARouterThatIsDownIsNotWaitedFor(t *testing.T) {
 func TestAProcessWithoutACheckHasToStay(t *testing.T) {
 	w := newRack(t, api.ServiceSpec{Name: "worker"})
 	w.process("a", "worker", api.HealthHealthy)
-	if wake := w.expectIdle("it has just started"); !wake.Equal(w.now.Add(api.WatchDefault)) {
-		t.Errorf("wakes at %s, want %s", wake, w.now.Add(api.WatchDefault))
+	if wake := w.expectIdle("it has just started"); !wake.Equal(w.Now.Add(api.WatchDefault)) {
+		t.Errorf("wakes at %s, want %s", wake, w.Now.Add(api.WatchDefault))
 	}
-	w.now = w.now.Add(api.WatchDefault)
+	w.Now = w.Now.Add(api.WatchDefault)
 	w.step()
 	if !w.get("a").Ready {
 		t.Error("it stayed, it is not ready")
@@ -161,13 +151,13 @@ func TestAStopWaitsForRequestsInFlight(t *testing.T) {
 	w.ack("n1")
 	w.step()
 	for _, id := range []api.ProcessID{"a", "b", "c"} {
-		w.apply(state.StopProcess{Process: id, Reason: "scaled down"})
+		w.Must(state.StopProcess{Process: id, Reason: "scaled down"})
 	}
 	w.step() // removes the targets; c has no requests and can stop
 	if got := w.get("c").Desired; got != api.DesiredStop {
 		t.Errorf("the process without requests is to %s", got)
 	}
-	limit := w.now.Add(30 * time.Second)
+	limit := w.Now.Add(30 * time.Second)
 	last := limit.Add(drainSlack)
 	if wake := w.expectIdle("the router serves the old table"); !wake.Equal(last) {
 		t.Errorf("wakes at %s, want the end of the slack %s", wake, last)
@@ -177,9 +167,9 @@ func TestAStopWaitsForRequestsInFlight(t *testing.T) {
 	if a, b := w.get("a"), w.get("b"); a.Desired != api.DesiredStop || a.Forced || b.Desired != api.DesiredDrain {
 		t.Errorf("a is to %s (forced %v), b to %s", a.Desired, a.Forced, b.Desired)
 	}
-	w.now = limit
+	w.Now = limit
 	w.expectIdle("the router may still say good-bye")
-	w.now = last
+	w.Now = last
 	w.step()
 	if b := w.get("b"); b.Desired != api.DesiredStop || !b.Forced {
 		t.Errorf("after the limit b is to %s, forced %v", b.Desired, b.Forced)
@@ -196,11 +186,11 @@ func TestARouterEndsWhatIsLeftAtTheLimit(t *testing.T) {
 	w.step()
 	w.ack("n1")
 	w.step()
-	w.apply(state.StopProcess{Process: "a", Reason: "scaled down"})
+	w.Must(state.StopProcess{Process: "a", Reason: "scaled down"})
 	w.step()
 	w.ack("n1", "a")
 	w.step()
-	w.now = w.now.Add(web().Drain + time.Second)
+	w.Now = w.Now.Add(web().Drain + time.Second)
 	w.expectIdle("the router has a little time")
 	w.ack("n1")
 	w.step()
@@ -217,12 +207,12 @@ func TestOtherAppsDoNotHoldUpAStop(t *testing.T) {
 	w.step()
 	w.ack("n1")
 	w.step()
-	w.apply(state.StopProcess{Process: "a", Reason: "scaled down"})
+	w.Must(state.StopProcess{Process: "a", Reason: "scaled down"})
 	w.step()
 	w.ack("n1")
-	w.apply(state.CreateApp{App: api.App{Name: "blog"}})
-	w.apply(state.SetRoutes{App: "blog", Routes: []api.Route{{Key: api.ServiceKey{App: "blog", Service: "web"}, Hosts: []string{"blog.test"}}}})
-	if v := w.state.View(); v.RoutesVersion() == v.RoutesChanged("shop") {
+	w.Must(state.CreateApp{App: api.App{Name: "blog"}})
+	w.Must(state.SetRoutes{App: "blog", Routes: []api.Route{{Key: api.ServiceKey{App: "blog", Service: "web"}, Hosts: []string{"blog.test"}}}})
+	if v := w.View(); v.RoutesVersion() == v.RoutesChanged("shop") {
 		t.Fatal("the other app has changed no table")
 	}
 	w.step()
@@ -240,24 +230,28 @@ func TestHosts(t *testing.T) {
 		services []api.ServiceSpec
 		want     [][]string
 	}{
-		"the only one":  {[]api.ServiceSpec{api8, inside}, [][]string{{"api.shop.rack.test", "shop.rack.test"}}},
-		"web and other": {[]api.ServiceSpec{api8, web()}, [][]string{{"api.shop.rack.test"}, {"web.shop.rack.test", "shop.rack.test"}}},
-		"own domains":   {[]api.ServiceSpec{api8, admin}, [][]string{{"admin.shop.rack.test", "admin.example.com"}, {"api.shop.rack.test"}}},
-		"none":          {[]api.ServiceSpec{inside}, nil},
+		"the only one":  {[]api.ServiceSpec{api8, inside}, [][]string{{"api.shop.rack.test", "shop--api.rack.test", "shop.rack.test"}}},
+		"web and other": {[]api.ServiceSpec{api8, web()}, [][]string{{"api.shop.rack.test", "shop--api.rack.test"}, {"web.shop.rack.test", "shop.rack.test"}}},
+		"own domains": {[]api.ServiceSpec{api8, admin}, [][]string{
+			{"admin.shop.rack.test", "admin.example.com", "shop--admin.rack.test"}, {"api.shop.rack.test", "shop--api.rack.test"},
+		}},
+		"none": {[]api.ServiceSpec{inside}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newRack(t, c.services...)
+			// The deployment makes the app the owner of its domains.
+			w.Must(state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}})
 			w.step()
 			var got [][]string
-			for _, r := range w.state.View().Routes("shop") {
+			for _, r := range w.View().Routes("shop") {
 				got = append(got, slices.Clone(r.Hosts))
 			}
 			if diff := cmp.Diff(c.want, got); diff != "" {
 				t.Error(diff)
 			}
-			w.apply(state.DeleteApp{App: "shop"})
+			w.Must(state.DeleteApp{App: "shop"})
 			w.step()
-			if n := len(w.state.View().Routes("shop")); n != 0 {
+			if n := len(w.View().Routes("shop")); n != 0 {
 				t.Errorf("%d routes of an app that is deleted", n)
 			}
 		})
@@ -271,28 +265,28 @@ func TestRoutesFollowTheReleaseAndNotTheCopies(t *testing.T) {
 	for id, domain := range map[api.ReleaseID]string{"R8": "old.test", "R9": "new.test"} {
 		spec := web()
 		spec.Domains = []string{domain}
-		w.apply(state.CreateRelease{Release: api.Release{
+		w.Must(state.CreateRelease{Release: api.Release{
 			ID: id, App: "shop", Services: []api.ServiceSpec{spec}, ServiceDigests: map[api.ServiceName]string{"web": "same"},
 		}})
 	}
 	d := api.Deployment{ID: "D8", App: "shop", Release: "R8", Status: api.DeploySucceeded}
-	w.apply(state.CreateDeployment{Deployment: d})
-	w.apply(state.UpdateDeployment{Deployment: d})
-	w.apply(state.SetWant{Key: api.ServiceKey{App: "shop", Service: "web"}, Want: []api.Want{{Release: "R8", Count: 1}}})
+	w.Must(state.CreateDeployment{Deployment: d})
+	w.Must(state.UpdateDeployment{Deployment: d})
+	w.Must(state.SetWant{Key: api.ServiceKey{App: "shop", Service: "web"}, Want: []api.Want{{Release: "R8", Count: 1}}})
 	w.process("a", "web", api.HealthHealthy)
 	reached := func(by string) {
 		t.Helper()
 		w.step()
-		route := w.state.View().Routes("shop")[0]
+		route := w.View().Routes("shop")[0]
 		if !slices.Contains(route.Hosts, by) || len(route.Targets) != 1 || route.Targets[0].Process != "a" {
 			t.Errorf("the route is %+v, want %s to lead to process a", route, by)
 		}
 	}
 	reached("old.test")
 	d = api.Deployment{ID: "D9", App: "shop", Release: "R9"}
-	w.apply(state.CreateDeployment{Deployment: d})
+	w.Must(state.CreateDeployment{Deployment: d})
 	reached("new.test")
 	d.Status = api.DeployRollingBack
-	w.apply(state.UpdateDeployment{Deployment: d})
+	w.Must(state.UpdateDeployment{Deployment: d})
 	reached("old.test")
 }

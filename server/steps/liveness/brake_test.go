@@ -9,6 +9,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/steps"
 )
 
@@ -18,32 +19,27 @@ type cut struct{ from, to float64 }
 func at(seconds float64) time.Time { return t0.Add(time.Duration(seconds * float64(time.Second))) }
 
 // downs plays five minutes, and returns which nodes were marked as down, and in which second.
-func downs(format uint32, cuts []cut, reached map[api.NodeID]bool) string {
-	st, index := state.New(), uint64(0)
-	apply := func(now time.Time, c state.Command) state.Result {
-		index++
-		return st.Apply(index, state.Entry{At: now, Command: c})
-	}
-	apply(t0, state.RaiseFormat{To: format})
+func downs(st *statetest.Rack, cuts []cut, reached map[api.NodeID]bool) string {
 	in := steps.Input{
 		Leader: t0, Heartbeats: map[api.NodeID]time.Time{}, Unanswered: map[api.NodeID]time.Time{}, Reached: reached,
 	}
 	var out []string
 	for second := 0.0; second < 300; second += 0.25 {
-		in.Now = at(second)
+		st.Now = at(second)
+		in.Now = st.Now
 		for i, c := range cuts {
 			n := api.Node{ID: api.NodeID(fmt.Sprint("n", i+1)), Name: "node", Capacity: api.Amount{CPU: 1, Memory: 1}}
 			switch {
 			case c.from == 0 || second <= c.from || c.to > 0 && second >= c.to:
 				in.Heartbeats[n.ID], in.Unanswered[n.ID] = in.Now, time.Time{}
-				apply(in.Now, state.RegisterNode{Node: n})
+				st.Must(state.RegisterNode{Node: n})
 			case second >= c.from+2: // as package dispatch does
 				in.Unanswered[n.ID] = at(c.from)
 			}
 		}
 		cmds, _ := Step(st.View(), in)
 		for _, c := range cmds {
-			if events := apply(in.Now, c).Events; slices.ContainsFunc(events, isDown) {
+			if events := st.Try(c).Events; slices.ContainsFunc(events, isDown) {
 				out = append(out, fmt.Sprint(events[0].Object, "@", int(second)))
 			}
 		}
@@ -73,7 +69,7 @@ func TestWhenANodeIsDown(t *testing.T) {
 		"two of three do":        {cuts: []cut{{50, 80}, {50, 90}, {}}},
 		"one of them never does": {cuts: []cut{{50, 80}, {50, 80}, {from: 50}}, want: "n3@110"},
 	} {
-		if got := downs(state.FormatNewest, c.cuts, c.reached); got != c.want {
+		if got := downs(statetest.New(t), c.cuts, c.reached); got != c.want {
 			t.Errorf("%s: down are %q, want %q", name, got, c.want)
 		}
 	}
@@ -86,7 +82,7 @@ func TestTheBrakeInAnOlderFormat(t *testing.T) {
 		"":              {{50, 56}, {50.5, 58}, {51, 58}},
 		"n1@173 n2@173": {{from: 50}, {from: 51}, {}},
 	} {
-		if got := downs(state.FormatOperations, cuts, nil); got != want {
+		if got := downs(statetest.NewWith(t, statetest.Options{PreviousFormat: true}), cuts, nil); got != want {
 			t.Errorf("%v: down are %q, want %q", cuts, got, want)
 		}
 	}

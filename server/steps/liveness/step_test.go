@@ -7,6 +7,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/steps"
 )
 
@@ -39,16 +40,15 @@ func TestStep(t *testing.T) {
 		"as long as the rack allows":  {beats: []time.Duration{s(50), s(95)}, answered: []time.Duration{s(99), s(99)}, now: s(100), limit: s(60), wake: s(99) + machineSilenceMax},
 	} {
 		t.Run(name, func(t *testing.T) {
-			st, in := state.New(), steps.Input{
+			st, in := statetest.NewWith(t, statetest.Options{Now: t0}), steps.Input{
 				Now: t0.Add(c.now), Leader: t0.Add(c.leader), Heartbeats: map[api.NodeID]time.Time{}, Silence: c.limit,
 				Unanswered: map[api.NodeID]time.Time{}, Resumed: t0.Add(c.resumed),
 			}
-			st.Apply(1, state.Entry{At: t0, Command: state.RaiseFormat{To: state.FormatNewest}})
 			for i, beat := range c.beats {
 				id := api.NodeID(fmt.Sprintf("n%d", i+1))
-				st.Apply(uint64(i+2), state.Entry{At: t0, Command: state.RegisterNode{Node: api.Node{
+				st.Must(state.RegisterNode{Node: api.Node{
 					ID: id, Name: string(id), Capacity: api.Amount{CPU: 1, Memory: 1},
-				}}})
+				}})
 				if beat >= 0 {
 					in.Heartbeats[id] = t0.Add(beat)
 				}
@@ -78,10 +78,10 @@ func TestStep(t *testing.T) {
 
 // A leader whose clock was 20 days ahead has made the node ready. That does not keep it alive for 20 days.
 func TestReadySinceATimeThatHasNotCome(t *testing.T) {
-	st, now := state.New(), time.Unix(1_000_000, 0)
-	st.Apply(1, state.Entry{At: now.Add(20 * 24 * time.Hour), Command: state.RegisterNode{Node: api.Node{
+	st, now := statetest.New(t), time.Unix(1_000_000, 0)
+	st.MustAt(now.Add(20*24*time.Hour), state.RegisterNode{Node: api.Node{
 		ID: "n1", Name: "n1", Capacity: api.Amount{CPU: 1, Memory: 1},
-	}}})
+	}})
 	in := steps.Input{Now: now, Leader: now.Add(-time.Hour), Heartbeats: map[api.NodeID]time.Time{"n1": now.Add(-SilenceMax)}}
 	if cmds, _ := Step(st.View(), in); len(cmds) != 1 {
 		t.Errorf("commands: %v", cmds)

@@ -345,7 +345,7 @@ func (s *step) ready(r *state.ManagedResource, t Thing) {
 		s.note(r, t.State, halted)
 		return
 	}
-	s.noteWith(r, t.State, cmp.Or(differs, t.Remark), s.v.Stated(api.ReasonDiffers))
+	s.noteWith(r, t.State, cmp.Or(differs, t.Remark), api.ReasonDiffers)
 }
 
 // note records what AWS says, if that is new.

@@ -11,25 +11,18 @@ import (
 	"slipway/api"
 	"slipway/api/managed"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // play is a rack of one app, and AWS as the transcript describes it.
 type play struct {
+	*statetest.Rack
 	t        *testing.T
-	state    *state.State
-	now      time.Time
 	things   map[string]Thing
 	releases int
 	ids      *api.IDs
 	away     bool   // AWS gives no lists
 	refusal  string // what AWS answers to calls; "" if it accepts them
-}
-
-func (p *play) apply(cmd state.Command) {
-	p.t.Helper()
-	if r := p.state.Apply(p.state.View().Index()+1, state.Entry{At: p.now, Actor: "ann", Command: cmd}); r.Err != nil {
-		p.t.Fatalf("%s: %v", cmd.Type(), r.Err)
-	}
 }
 
 // release creates a release with resources, each `name=type`, `name.option=value`, and deploys it.
@@ -45,18 +38,18 @@ func (p *play) release(args []datadriven.CmdArg, ends bool) {
 		}
 		r.Managed[api.ResourceName(name)][option] = a.Vals[0]
 	}
-	p.apply(state.CreateRelease{Release: r})
+	p.Must(state.CreateRelease{Release: r})
 	d := api.Deployment{ID: "D" + api.DeploymentID(r.ID), App: "shop", Release: r.ID, Status: api.DeployRunning}
-	p.apply(state.CreateDeployment{Deployment: d})
-	if d.Status, d.Ended = api.DeploySucceeded, p.now.Add(time.Millisecond); ends {
-		p.apply(state.UpdateDeployment{Deployment: d})
+	p.Must(state.CreateDeployment{Deployment: d})
+	if d.Status, d.Ended = api.DeploySucceeded, p.Now.Add(time.Millisecond); ends {
+		p.Must(state.UpdateDeployment{Deployment: d})
 	}
 }
 
 // record returns the resource with a name.
 func (p *play) record(name string) *state.ManagedResource {
 	p.t.Helper()
-	c, _ := p.state.View().Cloud()
+	c, _ := p.View().Cloud()
 	for i := range c.Resources {
 		if string(c.Resources[i].Name) == name {
 			return &c.Resources[i]
@@ -87,19 +80,19 @@ func (p *play) aws(args []datadriven.CmdArg) {
 
 // pass lets time pass, and the leader decide until it has nothing more to do. AWS accepts every call, except with lost.
 func (p *play) pass(d time.Duration, lost bool) string {
-	p.now = p.now.Add(d)
+	p.Now = p.Now.Add(d)
 	var out strings.Builder
 	for range 10 {
-		in := Input{Now: p.now, IDs: p.ids, Lists: map[managed.Service]*List{managed.RDS: {Began: p.now, Things: p.things}}}
+		in := Input{Now: p.Now, IDs: p.ids, Lists: map[managed.Service]*List{managed.RDS: {Began: p.Now, Things: p.things}}}
 		if p.away {
 			in.Lists, in.Failed = nil, map[managed.Service]bool{managed.RDS: true}
 		}
-		acts := Step(p.state.View(), in)
+		acts := Step(p.View(), in)
 		if len(acts) == 0 {
 			return strings.TrimSpace(out.String()+p.picture()) + "\n"
 		}
 		for _, a := range acts {
-			p.apply(a.Command)
+			p.Must(a.Command)
 			if a.Call == "" {
 				continue
 			}
@@ -108,7 +101,7 @@ func (p *play) pass(d time.Duration, lost bool) string {
 				continue
 			}
 			for _, cmd := range a.Answered(p.refusal == "", p.refusal) {
-				p.apply(cmd)
+				p.Must(cmd)
 			}
 		}
 	}
@@ -118,7 +111,7 @@ func (p *play) pass(d time.Duration, lost bool) string {
 
 func (p *play) picture() string {
 	var out strings.Builder
-	c, _ := p.state.View().Cloud()
+	c, _ := p.View().Cloud()
 	for i := range c.Resources {
 		r := &c.Resources[i]
 		fmt.Fprintln(&out, strings.TrimSpace(fmt.Sprintf("%s is %s, %s at AWS. %s", r.Name, r.Phase, r.State, r.Problem)))
@@ -126,8 +119,8 @@ func (p *play) picture() string {
 			fmt.Fprintln(&out, "  version", r.Options["version"])
 		}
 	}
-	a, _ := p.state.View().App("shop")
-	for _, u := range Unmet(p.state.View(), a) {
+	a, _ := p.View().App("shop")
+	for _, u := range Unmet(p.View(), a) {
 		fmt.Fprintf(&out, "  %s: %s\n", u.Status, u.Text)
 	}
 	return out.String()
@@ -140,9 +133,9 @@ func TestStep(t *testing.T) { playFile(t, "testdata/step.txt") }
 func TestChanges(t *testing.T) { playFile(t, "testdata/changes.txt") }
 
 func playFile(t *testing.T, file string) {
-	p := &play{t: t, state: state.New(), now: time.Unix(1e9, 0), things: map[string]Thing{}, ids: api.NewIDs(1)}
-	p.apply(state.SetAccount{Account: managed.Account{Region: "eu-west-1"}})
-	p.apply(state.CreateApp{App: api.App{Name: "shop"}})
+	p := &play{Rack: statetest.New(t), t: t, things: map[string]Thing{}, ids: api.NewIDs(1)}
+	p.Must(state.SetAccount{Account: managed.Account{Region: "eu-west-1"}})
+	p.Must(state.CreateApp{App: api.App{Name: "shop"}})
 	datadriven.RunTest(t, file, func(t *testing.T, d *datadriven.TestData) string {
 		p.t = t
 		switch d.Cmd {
@@ -158,16 +151,16 @@ func playFile(t *testing.T, file string) {
 			for _, a := range d.CmdArgs[1:] {
 				m.Options[a.Key] = a.Vals[0]
 			}
-			p.apply(m)
+			p.Must(m)
 		case "aws":
 			p.aws(d.CmdArgs)
 		case "forget": // as if the rack was restored from an old backup
 			r := p.record(d.CmdArgs[0].Key)
-			p.apply(state.MoveResource{ID: r.ID, From: r.Phase, To: managed.Deleting})
-			p.apply(state.MoveResource{ID: r.ID, From: managed.Deleting, To: managed.Gone})
+			p.Must(state.MoveResource{ID: r.ID, From: r.Phase, To: managed.Deleting})
+			p.Must(state.MoveResource{ID: r.ID, From: managed.Deleting, To: managed.Gone})
 		case "delete":
 			r := p.record(d.CmdArgs[0].Key)
-			p.apply(state.MoveResource{ID: r.ID, From: r.Phase, To: managed.Deleting, Snapshot: r.ID + "-final"})
+			p.Must(state.MoveResource{ID: r.ID, From: r.Phase, To: managed.Deleting, Snapshot: r.ID + "-final"})
 		case "pass", "lose":
 			after, err := time.ParseDuration(d.CmdArgs[0].Key)
 			if err != nil {
@@ -184,18 +177,18 @@ func playFile(t *testing.T, file string) {
 // TestSpare: a database for a move is created although no release asks for it, and only one. It is spare until a
 // release with it is in force.
 func TestSpare(t *testing.T) {
-	p := &play{t: t, state: state.New(), now: time.Unix(1e9, 0), things: map[string]Thing{}, ids: api.NewIDs(1)}
-	p.apply(state.SetAccount{Account: managed.Account{Region: "eu-west-1"}})
-	p.apply(state.CreateApp{App: api.App{Name: "shop"}})
-	a, _ := p.state.View().App("shop")
+	p := &play{Rack: statetest.New(t), t: t, things: map[string]Thing{}, ids: api.NewIDs(1)}
+	p.Must(state.SetAccount{Account: managed.Account{Region: "eu-west-1"}})
+	p.Must(state.CreateApp{App: api.App{Name: "shop"}})
+	a, _ := p.View().App("shop")
 	one := state.MoveResource{ID: "slipway-shop-db-one", To: managed.Creating, New: &state.ManagedResource{
 		Born: a.Created, Spare: true, Resource: managed.Resource{App: "shop", Name: "db", Type: "rds-postgres"}}}
-	p.apply(one)
+	p.Must(one)
 	if got := p.pass(time.Minute, false); !strings.HasPrefix(got, "AWS is asked to create slipway-shop-db-one\n") {
 		t.Errorf("for a move: %s", got)
 	}
 	one.ID = "slipway-shop-db-two"
-	if r := p.state.Apply(p.state.View().Index()+1, state.Entry{At: p.now, Command: one}); api.CodeOf(r.Err) != api.CodeConflict {
+	if r := p.Try(one); api.CodeOf(r.Err) != api.CodeConflict {
 		t.Errorf("a second one: %v", r.Err)
 	}
 	p.aws([]datadriven.CmdArg{{Key: "db"}, {Key: "available"}})

@@ -34,11 +34,11 @@ func TestATaskKeepsItsMachine(t *testing.T) {
 			}
 		}
 	}
-	s.must(state.CreateJob{Job: state.NewJob("J1", "shop", api.JobSpec{}, &api.ServiceSpec{Name: "work"})},
+	s.Must(state.CreateJob{Job: state.NewJob("J1", "shop", api.JobSpec{}, &api.ServiceSpec{Name: "work"})},
 		state.StartTasks{Job: "J1", On: []api.Assign{{Process: "ptask", Node: "n2"}}})
 	check("with a task", map[pools.Phase]pools.Phase{pools.Ready: pools.Ready, pools.Unneeded: pools.Ready,
 		pools.Cordoned: pools.Cordoned, pools.Drained: pools.Drained})
-	s.must(state.Reporting("n2", map[api.ProcessID]api.ProcessStatus{"ptask": {State: api.StateExited}}))
+	s.Must(state.Reporting("n2", map[api.ProcessID]api.ProcessStatus{"ptask": {State: api.StateExited}}))
 	check("after it", map[pools.Phase]pools.Phase{pools.Ready: pools.Unneeded, pools.Unneeded: pools.Cordoned,
 		pools.Cordoned: pools.Drained, pools.Drained: pools.Removing})
 }

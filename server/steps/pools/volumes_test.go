@@ -7,24 +7,25 @@ import (
 	"slipway/api"
 	"slipway/api/pools"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // shop is an app whose database has run on n1.
 type shop struct {
-	*state.State
+	*statetest.Rack
 	t *testing.T
 }
 
 var database = api.ServiceKey{App: "shop", Service: "resource-db"}
 
 func newShop(t *testing.T) *shop {
-	s := &shop{state.New(), t}
-	s.must(state.RaiseFormat{To: state.FormatNewest}, state.CreateApp{App: api.App{Name: "shop"}})
+	s := &shop{statetest.New(t), t}
+	s.Must(state.CreateApp{App: api.App{Name: "shop"}})
 	for _, id := range []api.NodeID{"n1", "n2"} {
-		s.must(state.RegisterNode{Node: api.Node{ID: id, Name: string(id), Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
+		s.Must(state.RegisterNode{Node: api.Node{ID: id, Name: string(id), Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
 	}
 	spec := api.ServiceSpec{Name: database.Service, Resource: "postgres", Volumes: []api.Volume{{Name: "data", Path: "/data"}}}
-	s.must(state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}},
+	s.Must(state.CreateBuild{Build: api.Build{ID: "B1", App: "shop"}},
 		state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Build: "B1", Services: []api.ServiceSpec{spec}}},
 		state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}},
 		state.UpdateDeployment{Deployment: api.Deployment{ID: "D1", Status: api.DeploySucceeded, Receipt: &api.Receipt{Verified: true}}},
@@ -33,32 +34,23 @@ func newShop(t *testing.T) *shop {
 	return s
 }
 
-func (s *shop) must(commands ...state.Command) {
-	s.t.Helper()
-	for _, c := range commands {
-		if r := s.Apply(s.View().Index()+1, state.Entry{At: time.Unix(1e9, 0), Command: c}); r.Err != nil || len(r.Dropped) > 0 {
-			s.t.Fatalf("%s: %v %q", c.Type(), r.Err, r.Dropped)
-		}
-	}
-}
-
 func (s *shop) start(id api.ProcessID) {
 	s.t.Helper()
-	s.must(state.ApplyPlan{Place: []api.Group{{Key: database, Release: "R1", Copies: []api.Copy{{ID: id, Slot: 1, Node: "n1"}}}}},
+	s.Must(state.ApplyPlan{Place: []api.Group{{Key: database, Release: "R1", Copies: []api.Copy{{ID: id, Slot: 1, Node: "n1"}}}}},
 		state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{
 			id: {State: api.StateRunning, Started: time.Unix(1e9, 0), Health: api.HealthHealthy, Addr: "10.88.0.2"}}))
 }
 
 func (s *shop) end(id api.ProcessID) {
 	s.t.Helper()
-	s.must(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{id: {State: api.StateExited, Started: time.Unix(1e9, 0)}}))
+	s.Must(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{id: {State: api.StateExited, Started: time.Unix(1e9, 0)}}))
 }
 
 func (s *shop) record() *api.VolumeRecord { return s.View().VolumesOf(database)[0] }
 
 func (s *shop) addStandby() {
 	s.t.Helper()
-	s.must(state.AddStandby{Database: state.DatabaseOf(s.record()), Node: "n2", Suffix: "two"})
+	s.Must(state.AddStandby{Database: state.DatabaseOf(s.record()), Node: "n2", Suffix: "two"})
 }
 
 // becomes checks the next phase of a machine that was drained an hour ago.
@@ -74,9 +66,9 @@ func (s *shop) becomes(n api.Node, want pools.Phase) {
 
 func TestAnAppDeletedDuringTheDrainKeepsTheMachine(t *testing.T) {
 	s := newShop(t)
-	s.must(state.DeleteApp{App: "shop"})
+	s.Must(state.DeleteApp{App: "shop"})
 	s.end("p1")
-	s.must(state.Reap{Apps: []api.AppName{"shop"}})
+	s.Must(state.Reap{Apps: []api.AppName{"shop"}})
 	s.becomes(api.Node{ID: "n1"}, pools.Ready)
 	s.becomes(api.Node{ID: "n1", Ending: "its provider ends it"}, pools.Removing)
 }
@@ -84,12 +76,12 @@ func TestAnAppDeletedDuringTheDrainKeepsTheMachine(t *testing.T) {
 func TestAServiceThatHasNotResumedKeepsItsWayBack(t *testing.T) {
 	s := newShop(t)
 	id := s.record().ID
-	s.must(state.BeginMove{App: "shop", Volume: id, Node: "n2", Suffix: "two"},
+	s.Must(state.BeginMove{App: "shop", Volume: id, Node: "n2", Suffix: "two"},
 		state.StartMove{App: "shop", Volume: id, Generation: 2}, state.PauseMove{App: "shop", Volume: id, Generation: 2})
 	s.end("p1")
-	s.must(state.EndMove{App: "shop", Volume: id, Generation: 2})
+	s.Must(state.EndMove{App: "shop", Volume: id, Generation: 2})
 	s.becomes(api.Node{ID: "n1"}, pools.Ready)
-	s.must(state.SetWant{Key: database})
+	s.Must(state.SetWant{Key: database})
 	s.becomes(api.Node{ID: "n1"}, pools.Removing)
 }
 
@@ -97,6 +89,6 @@ func TestAStandbyThatCountsKeepsTheMachine(t *testing.T) {
 	s := newShop(t)
 	s.addStandby()
 	s.becomes(api.Node{ID: "n2"}, pools.Removing)
-	s.must(state.SetStandby{Database: state.DatabaseOf(s.record()), Standby: 2, Status: api.StandbySync})
+	s.Must(state.SetStandby{Database: state.DatabaseOf(s.record()), Standby: 2, Status: api.StandbySync})
 	s.becomes(api.Node{ID: "n2"}, pools.Ready)
 }

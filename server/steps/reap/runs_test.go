@@ -11,18 +11,18 @@ import (
 
 // run starts a one-off or a hook, and returns a function that ends it.
 func (w *rack) run(id string, hook api.Hook) (exit func(code int)) {
-	w.now = w.now.Add(time.Second)
-	p, started := api.ProcessID(id), w.now
+	w.Now = w.Now.Add(time.Second)
+	p, started := api.ProcessID(id), w.Now
 	w.apply(state.CreateProcess{Process: api.Process{ID: p, App: "shop", Service: "web", Kind: api.KindRun, Release: "R1", Run: &api.RunSpec{Hook: hook, Deployment: api.DeploymentID("D" + id)}}})
 	w.apply(state.ApplyPlan{Assign: []api.Assign{{Process: p, Node: "n1"}}})
 	return func(code int) {
-		o := api.ProcessStatus{State: api.StateExited, ExitCode: code, Started: started, Finished: w.now}
+		o := api.ProcessStatus{State: api.StateExited, ExitCode: code, Started: started, Finished: w.Now}
 		w.apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{p: o}))
 	}
 }
 
 func (w *rack) has(id api.ProcessID) bool {
-	_, ok := w.state.View().Process(id)
+	_, ok := w.View().Process(id)
 	return ok
 }
 
@@ -36,19 +36,19 @@ func TestResultsOfRunsStay(t *testing.T) {
 	}
 	long(0)
 	for i := range 2 * EndedPerService {
-		w.now = w.now.Add(time.Second)
+		w.Now = w.Now.Add(time.Second)
 		w.ended(fmt.Sprintf("p%02d", i), 1, true)
 	}
 	w.deploy("R2")
-	w.now = w.now.Add(RunAge - time.Hour)
+	w.Now = w.Now.Add(RunAge - time.Hour)
 	w.step()
-	if p, ok := w.state.View().Process("failed"); !ok || p.Observed.ExitCode != 7 || !w.has("long") || w.has("r000") {
+	if p, ok := w.View().Process("failed"); !ok || p.Observed.ExitCode != 7 || !w.has("long") || w.has("r000") {
 		t.Errorf("the run that failed: %+v; the first to start and last to end: %v; the oldest: %v", p, w.has("long"), w.has("r000"))
 	}
 	if n, want := w.processes(), 1+RunsPerService+EndedPerService; n != want {
 		t.Errorf("%d processes are kept, want %d", n, want)
 	}
-	w.now = w.now.Add(2 * time.Hour)
+	w.Now = w.Now.Add(2 * time.Hour)
 	w.step()
 	if n, want := w.processes(), 1+2*EndedPerService; n != want {
 		t.Errorf("after a week, %d processes are kept, want %d", n, want)
@@ -74,7 +74,7 @@ func TestRunsPushOutNoCopy(t *testing.T) {
 		for i := range 2 * EndedPerService {
 			w.run(fmt.Sprintf("r%03d", i), hook)(0)
 		}
-		w.now = w.now.Add(2 * RunAge)
+		w.Now = w.Now.Add(2 * RunAge)
 		if w.step(); !w.has("ran") {
 			t.Errorf("after runs with the hook %q, the copy is gone", hook)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/steps"
 )
 
@@ -15,25 +16,24 @@ var t0 = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
 // rack is a state with an app whose active release is R1.
 type rack struct {
-	t     *testing.T
-	state *state.State
-	index uint64
-	now   time.Time
-	keep  steps.ReleaseLimits
+	*statetest.Rack
+	t    *testing.T
+	keep steps.ReleaseLimits
 }
 
 func newRack(t *testing.T) *rack {
-	w := &rack{t: t, state: state.New(), now: t0}
+	w := &rack{Rack: statetest.NewWith(t, statetest.Options{Now: t0}), t: t}
 	w.apply(state.CreateApp{App: api.App{Name: "shop"}})
 	w.apply(state.RegisterNode{Node: api.Node{ID: "n1", Name: "n1", Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
 	w.deploy("R1")
 	return w
 }
 
+// apply applies a command with a request ID, whose outcome the state keeps until it is reaped.
 func (w *rack) apply(c state.Command) {
 	w.t.Helper()
-	w.index++
-	if r := w.state.Apply(w.index, state.Entry{At: w.now, Command: c, Request: api.RequestID(fmt.Sprint("q", w.index))}); r.Err != nil || len(r.Dropped) > 0 {
+	request := api.RequestID(fmt.Sprint("q", w.View().Index()+1))
+	if r := w.Apply(state.Entry{At: w.Now, Command: c, Request: request}); r.Err != nil || len(r.Dropped) > 0 {
 		w.t.Fatalf("%s: %v %q", c.Type(), r.Err, r.Dropped)
 	}
 }
@@ -51,9 +51,9 @@ func (w *rack) ended(id string, slot int, ran bool) {
 	p := api.ProcessID(id)
 	w.apply(state.CreateProcess{Process: api.Process{ID: p, App: "shop", Service: "web", Kind: api.KindService, Release: "R1", Slot: slot}})
 	w.apply(state.ApplyPlan{Assign: []api.Assign{{Process: p, Node: "n1"}}})
-	o := api.ProcessStatus{State: api.StateFailed, Finished: w.now}
+	o := api.ProcessStatus{State: api.StateFailed, Finished: w.Now}
 	if ran {
-		o.Started = w.now
+		o.Started = w.Now
 	}
 	w.apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{p: o}))
 }
@@ -62,7 +62,7 @@ func (w *rack) ended(id string, slot int, ran bool) {
 func (w *rack) step() {
 	w.t.Helper()
 	for i := range 3 {
-		cmds, wake := Step(w.state.View(), state.Everything(), steps.Input{Now: w.now, Releases: w.keep})
+		cmds, wake := Step(w.View(), state.Everything(), steps.Input{Now: w.Now, Releases: w.keep})
 		if i == 2 && len(cmds) > 0 {
 			w.t.Fatalf("it does not come to rest: %+v", cmds)
 		}
@@ -70,15 +70,14 @@ func (w *rack) step() {
 			w.t.Fatal("it never looks again")
 		}
 		for _, c := range cmds {
-			w.index++
-			w.state.Apply(w.index, state.Entry{At: w.now, Command: c})
+			w.Try(c)
 		}
 	}
 }
 
 func (w *rack) processes() int {
 	n := 0
-	for range w.state.View().Processes() {
+	for range w.View().Processes() {
 		n++
 	}
 	return n
@@ -88,20 +87,20 @@ func TestOldProcessesGo(t *testing.T) {
 	w := newRack(t)
 	w.ended("ran", 1, true) // records where the volumes are
 	for i := range 30 {
-		w.now = w.now.Add(time.Second)
+		w.Now = w.Now.Add(time.Second)
 		w.ended(fmt.Sprintf("p%02d", i), 1, false)
 	}
 	w.step()
 	if n := w.processes(); n != 31 {
 		t.Errorf("%d processes of a new deployment are kept, want all 31", n)
 	}
-	w.now = w.now.Add(RecentAge)
+	w.Now = w.Now.Add(RecentAge)
 	w.step()
 	if n := w.processes(); n != EndedPerService+1 {
 		t.Errorf("%d processes are kept, want %d", n, EndedPerService+1)
 	}
 	for _, id := range []api.ProcessID{"ran", "p29"} {
-		if _, ok := w.state.View().Process(id); !ok {
+		if _, ok := w.View().Process(id); !ok {
 			t.Errorf("process %s is gone", id)
 		}
 	}
@@ -113,22 +112,22 @@ func TestACopyThatHasJustEndedIsKept(t *testing.T) {
 	w.apply(state.CreateProcess{Process: api.Process{ID: "old", App: "shop", Service: "web", Kind: api.KindService,
 		Release: "R1", Slot: 1}})
 	w.apply(state.ApplyPlan{Assign: []api.Assign{{Process: "old", Node: "n1"}}})
-	status := api.ProcessStatus{State: api.StateRunning, Health: api.HealthHealthy, Started: w.now, Healthy: w.now}
+	status := api.ProcessStatus{State: api.StateRunning, Health: api.HealthHealthy, Started: w.Now, Healthy: w.Now}
 	w.apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"old": status}))
-	w.now = w.now.Add(24 * time.Hour)
+	w.Now = w.Now.Add(24 * time.Hour)
 	w.deploy("R2")
 	for i := range EndedPerService {
 		w.ended(fmt.Sprintf("p%02d", i), 2, true)
 	}
-	status.State, status.Finished = api.StateFailed, w.now
+	status.State, status.Finished = api.StateFailed, w.Now
 	w.apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"old": status}))
 	w.step()
-	if _, ok := w.state.View().Process("old"); !ok {
+	if _, ok := w.View().Process("old"); !ok {
 		t.Error("the copy is gone as soon as it has ended")
 	}
-	w.now = w.now.Add(justEnded)
+	w.Now = w.Now.Add(justEnded)
 	w.step()
-	if _, ok := w.state.View().Process("old"); ok {
+	if _, ok := w.View().Process("old"); ok {
 		t.Error("the copy is still kept a minute after its end")
 	}
 }
@@ -139,10 +138,10 @@ func TestSlotsThatAreWantedKeepTheirHistory(t *testing.T) {
 	w := newRack(t)
 	w.apply(state.SetWant{Key: api.ServiceKey{App: "shop", Service: "web"}, Want: []api.Want{{Release: "R1", Count: 30}}})
 	for i := range 30 * 5 {
-		w.now = w.now.Add(time.Second)
+		w.Now = w.Now.Add(time.Second)
 		w.ended(fmt.Sprintf("p%03d", i), 1+i%30, true)
 	}
-	w.now = w.now.Add(RecentAge)
+	w.Now = w.Now.Add(RecentAge)
 	w.step()
 	if n := w.processes(); n != 30*EndedPerSlot {
 		t.Errorf("%d processes are kept, want %d", n, 30*EndedPerSlot)
@@ -156,7 +155,7 @@ func TestReleasesGoInBatches(t *testing.T) {
 	removed := map[int]int{} // releases, by the number of the newest one
 	for i := range ReleasesPerApp + 2*releaseBatch {
 		w.apply(state.CreateRelease{Release: api.Release{ID: api.ReleaseID(fmt.Sprintf("S%03d", i)), App: "shop"}})
-		cmds, _ := Step(w.state.View(), changed, steps.Input{Now: w.now})
+		cmds, _ := Step(w.View(), changed, steps.Input{Now: w.Now})
 		for _, c := range cmds {
 			removed[i+2] = len(c.(state.Reap).Releases)
 			w.apply(c)
@@ -176,13 +175,13 @@ func TestOperatorsSayWhichReleasesAreKept(t *testing.T) {
 	} {
 		w := newRack(t)
 		for i := range 10 {
-			w.now = w.now.Add(day)
+			w.Now = w.Now.Add(day)
 			w.deploy(api.ReleaseID(fmt.Sprint("S", i)))
 		}
 		w.keep = keep
 		w.step()
 		kept := 0
-		for range w.state.View().Releases("shop") {
+		for range w.View().Releases("shop") {
 			kept++
 		}
 		if kept != want {
@@ -194,24 +193,24 @@ func TestOperatorsSayWhichReleasesAreKept(t *testing.T) {
 func TestOldRecordsGo(t *testing.T) {
 	w := newRack(t)
 	for i := range ReleasesPerApp + 10 {
-		w.now = w.now.Add(time.Minute)
+		w.Now = w.Now.Add(time.Minute)
 		w.deploy(api.ReleaseID(fmt.Sprintf("S%03d", i)))
 	}
 	w.apply(state.CreateProcess{Process: api.Process{ID: "one-off", App: "shop", Service: "web", Kind: api.KindRun, Release: "R1"}})
 	w.step()
 	releases, deployments, requests := 0, 0, 0
-	for range w.state.View().Releases("shop") {
+	for range w.View().Releases("shop") {
 		releases++
 	}
-	for range w.state.View().Deployments("shop") {
+	for range w.View().Deployments("shop") {
 		deployments++
 	}
-	for _, at := range w.state.View().Requests() {
-		if requests++; w.now.Sub(at) >= RequestAge {
-			t.Errorf("a request of %s is kept", w.now.Sub(at))
+	for _, at := range w.View().Requests() {
+		if requests++; w.Now.Sub(at) >= RequestAge {
+			t.Errorf("a request of %s is kept", w.Now.Sub(at))
 		}
 	}
-	if _, ok := w.state.View().Release("R1"); !ok || releases != ReleasesPerApp+1 {
+	if _, ok := w.View().Release("R1"); !ok || releases != ReleasesPerApp+1 {
 		t.Errorf("%d releases are kept, want the newest %d and R1, which runs", releases, ReleasesPerApp)
 	}
 	if deployments != DeploymentsPerApp || requests == 0 {
@@ -225,12 +224,12 @@ func TestADeletedAppGoesWhenNothingLives(t *testing.T) {
 	w.apply(state.ApplyPlan{Assign: []api.Assign{{Process: "p1", Node: "n1"}}})
 	w.apply(state.DeleteApp{App: "shop"})
 	w.step()
-	if p, ok := w.state.View().Process("p1"); !ok || p.Desired == api.DesiredRun {
+	if p, ok := w.View().Process("p1"); !ok || p.Desired == api.DesiredRun {
 		t.Fatalf("process %+v, want one that is to stop", p)
 	}
 	w.apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"p1": {State: api.StateExited}}))
 	w.step()
-	if _, ok := w.state.View().App("shop"); ok || w.processes() != 0 {
+	if _, ok := w.View().App("shop"); ok || w.processes() != 0 {
 		t.Errorf("the app is still there, with %d processes", w.processes())
 	}
 }
@@ -241,14 +240,14 @@ func TestReleasesOfKeptCopiesStay(t *testing.T) {
 	w := newRack(t)
 	w.apply(state.SetWant{Key: api.ServiceKey{App: "shop", Service: "web"}, Want: []api.Want{{Release: "R1", Count: 1}}})
 	for i := range ReleasesPerApp + 5 {
-		w.now = w.now.Add(time.Minute)
+		w.Now = w.Now.Add(time.Minute)
 		w.deploy(api.ReleaseID(fmt.Sprint("R", i+2)))
 	}
 	w.step()
-	if _, ok := w.state.View().Release("R1"); !ok {
+	if _, ok := w.View().Release("R1"); !ok {
 		t.Error("the release that is wanted is gone")
 	}
-	if _, ok := w.state.View().Release("R2"); ok {
+	if _, ok := w.View().Release("R2"); ok {
 		t.Error("an old release that nobody needs is still there")
 	}
 }

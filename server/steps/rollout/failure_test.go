@@ -7,6 +7,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/steps"
 )
 
@@ -16,36 +17,29 @@ var t0 = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 // after this time since its start, by a leader that was elected at leads. Both are relative to t0.
 func failureOf(t *testing.T, count int, after, leads time.Duration, processes ...api.Process) (*api.Failure, time.Time) {
 	t.Helper()
-	s := state.New()
-	index := uint64(0)
-	apply := func(c state.Command) {
-		index++
-		if r := s.Apply(index, state.Entry{At: t0, Command: c}); r.Err != nil || len(r.Dropped) > 0 {
-			t.Fatalf("%s: %v %q", c.Type(), r.Err, r.Dropped)
-		}
-	}
+	s := statetest.NewWith(t, statetest.Options{Now: t0})
 	spec := api.ServiceSpec{
 		Name: "web", Port: api.Port{Number: 3000}, Minimum: 50, Maximum: 200, Scale: api.Scale{Count: count},
 		Health: api.Health{Grace: 5 * time.Second, Interval: 5 * time.Second, Timeout: 4 * time.Second},
 	}
-	apply(state.CreateApp{App: api.App{Name: "shop"}})
-	apply(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{spec}}})
-	apply(state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}})
-	apply(state.RegisterNode{Node: api.Node{ID: "n1", Name: "n1", Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
+	s.Must(state.CreateApp{App: api.App{Name: "shop"}})
+	s.Must(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{spec}}})
+	s.Must(state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}})
+	s.Must(state.RegisterNode{Node: api.Node{ID: "n1", Name: "n1", Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
 	for i, p := range processes {
 		p.ID, p.App, p.Service, p.Kind, p.Release = api.ProcessID(rune('a'+i)), "shop", "web", api.KindService, "R1"
 		once := p.Ready
 		p.Ready = false
-		apply(state.CreateProcess{Process: p})
-		apply(state.ApplyPlan{Assign: []api.Assign{{Process: p.ID, Node: "n1"}}})
+		s.Must(state.CreateProcess{Process: p})
+		s.Must(state.ApplyPlan{Assign: []api.Assign{{Process: p.ID, Node: "n1"}}})
 		if once {
-			apply(state.SetReady{Ready: []api.ProcessID{p.ID}})
-			apply(state.SetReady{Unready: []api.ProcessID{p.ID}})
+			s.Must(state.SetReady{Ready: []api.ProcessID{p.ID}})
+			s.Must(state.SetReady{Unready: []api.ProcessID{p.ID}})
 		}
 		if p.Desired != api.DesiredRun {
-			apply(state.StopProcess{Process: p.ID, Reason: "stopped"})
+			s.Must(state.StopProcess{Process: p.ID, Reason: "stopped"})
 		}
-		apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{p.ID: p.Observed}))
+		s.Must(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{p.ID: p.Observed}))
 	}
 	v := s.View()
 	a, _ := v.App("shop")

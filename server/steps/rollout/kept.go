@@ -7,9 +7,6 @@ import (
 	"slipway/server/steps"
 )
 
-// keptFormat is the first format whose receipts can say what was kept.
-const keptFormat = 3
-
 // serviceRelease is a service in a release.
 type serviceRelease struct {
 	service api.ServiceName

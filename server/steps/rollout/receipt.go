@@ -67,7 +67,7 @@ func (p *pass) serviceReceipt(d *api.Deployment, name api.ServiceName, routers, 
 		}
 		if q.HoldsSlot() && q.Ready && q.Release == of {
 			s.Ready++
-			if q.Created.Before(d.Created) && p.v.Format() >= keptFormat {
+			if q.Created.Before(d.Created) {
 				s.Kept++
 			}
 		}

@@ -7,6 +7,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // TestReceiptsAreLimited: a receipt lists a limited number of processes, and counts the others.
@@ -19,16 +20,16 @@ func TestReceiptsAreLimited(t *testing.T) {
 		"none":               {0, 1, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, began := state.New(), time.Unix(1000, 0)
-			entries := []state.Entry{{Command: state.CreateApp{App: api.App{Name: "shop"}}}}
+			began := time.Unix(1000, 0)
+			s := statetest.NewWith(t, statetest.Options{Now: began})
+			s.Must(state.CreateApp{App: api.App{Name: "shop"}})
 			for i := range 2 * c.have {
 				q := api.Process{ID: api.ProcessID(fmt.Sprint("p", i)), App: "shop", Service: "web", Kind: api.KindService, Release: "R2"}
 				if i%2 == 0 {
 					q.Release, q.DrainSince = "R1", began
 				}
-				entries = append(entries, state.Entry{At: began, Command: state.CreateProcess{Process: q}})
+				s.Must(state.CreateProcess{Process: q})
 			}
-			s.ApplyAll(1, entries)
 			p := &pass{v: s.View(), app: &api.App{Name: "shop"}}
 			r := p.serviceReceipt(&api.Deployment{Release: "R2", Created: began}, "web", 0, listedOf(c.services))
 			got, more := [4]int{len(r.Started), r.MoreStarted, len(r.Stopped), r.MoreStopped}, c.have-c.keep

@@ -8,50 +8,40 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/steps"
 )
 
 // rack is the state of a rack with one server and two nodes, in virtual time.
 type rack struct {
-	t     *testing.T
-	state *state.State
-	index uint64
-	now   time.Time
+	*statetest.Rack
+	t *testing.T
 }
 
 func newRack(t *testing.T) *rack {
-	r := &rack{t: t, state: state.New(), now: time.Unix(1000, 0)}
-	r.apply(state.PutAuthority{Authority: state.Authority{Fingerprint: "old", Cert: []byte("c"), Key: []byte("k"), Active: true}})
-	r.apply(state.PutServer{Server: api.Server{ID: "s1", Name: "one", Raft: "s1:1"}})
+	r := &rack{Rack: statetest.NewWith(t, statetest.Options{Tick: time.Second}), t: t}
+	r.Must(state.PutAuthority{Authority: state.Authority{Fingerprint: "old", Cert: []byte("c"), Key: []byte("k"), Active: true}})
+	r.Must(state.PutServer{Server: api.Server{ID: "s1", Name: "one", Raft: "s1:1", Formats: state.Formats()}})
 	for _, id := range []api.NodeID{"n1", "n2"} {
-		r.apply(state.RegisterNode{Node: api.Node{ID: id, Name: "node-" + string(id), Capacity: api.Amount{CPU: 1, Memory: 1}}})
+		r.Must(state.RegisterNode{Node: api.Node{ID: id, Name: "node-" + string(id), Capacity: api.Amount{CPU: 1, Memory: 1}}})
 	}
 	return r
 }
 
-func (r *rack) apply(cmd state.Command) {
-	r.t.Helper()
-	r.index++
-	r.now = r.now.Add(time.Second)
-	if res := r.state.Apply(r.index, state.Entry{At: r.now, Actor: "test", Command: cmd}); res.Err != nil {
-		r.t.Fatalf("%s: %v", cmd.Type(), res.Err)
-	}
-}
-
 func (r *rack) holds(machine, issuer string, trusts ...string) {
 	r.t.Helper()
-	r.apply(state.PutHolding{Holding: state.Holding{Machine: machine, Issuer: issuer, Trusts: trusts}})
+	r.Must(state.PutHolding{Holding: state.Holding{Machine: machine, Issuer: issuer, Trusts: trusts}})
 }
 
 func (r *rack) step() ([]state.Command, time.Time) {
-	return Step(r.state.View(), state.Everything(), steps.Input{Now: r.now})
+	return Step(r.View(), state.Everything(), steps.Input{Now: r.Now})
 }
 
 // expectWaiting checks that the step decides nothing, and for which machines it waits.
 func (r *rack) expectWaiting(waits string) {
 	r.t.Helper()
 	var who []string
-	for _, l := range MachinesBehind(r.state.View()) {
+	for _, l := range MachinesBehind(r.View()) {
 		if l.Waited {
 			who = append(who, l.Machine)
 		}
@@ -69,14 +59,14 @@ func (r *rack) expectCommand(want state.Command) {
 	if len(cmds) != 1 || !reflect.DeepEqual(cmds[0], want) {
 		r.t.Fatalf("decided %+v, want %+v", cmds, want)
 	}
-	r.apply(want)
+	r.Must(want)
 	if again, _ := r.step(); len(again) > 0 {
 		r.t.Fatalf("decided again: %+v", again)
 	}
 }
 
 func (r *rack) add() {
-	r.apply(state.PutAuthority{Authority: state.Authority{Fingerprint: "new", Cert: []byte("c"), Key: []byte("k")}})
+	r.Must(state.PutAuthority{Authority: state.Authority{Fingerprint: "new", Cert: []byte("c"), Key: []byte("k")}})
 }
 
 // TestStages: each stage of a replacement waits for all machines. After the last stage, the old CA stays trusted
@@ -97,10 +87,10 @@ func TestStages(t *testing.T) {
 	r.expectWaiting("server/s1")
 	r.holds("server/s1", "new", "new", "old")
 	_, wake := r.step()
-	if r.expectWaiting(""); !wake.Equal(r.now.Add(Overlap)) {
-		t.Fatalf("looks again at %s, want %s", wake, r.now.Add(Overlap))
+	if r.expectWaiting(""); !wake.Equal(r.Now.Add(Overlap)) {
+		t.Fatalf("looks again at %s, want %s", wake, r.Now.Add(Overlap))
 	}
-	r.now = wake
+	r.Now = wake
 	r.expectCommand(state.RemoveAuthority{Fingerprint: "old"})
 }
 
@@ -111,13 +101,13 @@ func TestLeftBehind(t *testing.T) {
 	r.add()
 	r.holds("server/s1", "old", "new", "old")
 	r.holds("node/n1", "old", "new", "old")
-	r.apply(state.SetNodeStatus{Node: "n2", Status: api.NodeDown, Reason: "silent"})
+	r.Must(state.SetNodeStatus{Node: "n2", Status: api.NodeDown, Reason: "silent"})
 	r.expectWaiting("node/n2")
-	r.apply(state.LeaveBehind{Machines: []string{"node/n2"}})
+	r.Must(state.LeaveBehind{Machines: []string{"node/n2"}})
 	r.expectCommand(state.SwitchAuthority{Fingerprint: "new"})
 	r.holds("server/s1", "new", "new", "old")
 	r.holds("node/n1", "new", "new", "old")
-	r.now = r.now.Add(Overlap)
+	r.Now = r.Now.Add(Overlap)
 	r.expectCommand(state.RemoveAuthority{Fingerprint: "old", Left: []string{"node/n2 (node-n2): has not reported yet which CAs it trusts; it is down"}})
 }
 
@@ -127,8 +117,8 @@ func TestRemovedNode(t *testing.T) {
 	r.add()
 	r.holds("server/s1", "old", "new", "old")
 	r.holds("node/n1", "old", "new", "old")
-	r.apply(state.SetNodeStatus{Node: "n2", Status: api.NodeDown, Reason: "silent"})
+	r.Must(state.SetNodeStatus{Node: "n2", Status: api.NodeDown, Reason: "silent"})
 	r.expectWaiting("node/n2")
-	r.apply(state.RemoveNode{Node: "n2"})
+	r.Must(state.RemoveNode{Node: "n2"})
 	r.expectCommand(state.SwitchAuthority{Fingerprint: "new"})
 }

@@ -7,6 +7,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/steps"
 )
 
@@ -17,63 +18,53 @@ var (
 
 // restored is a rack whose servers think that p1 on n1 is the primary, and p2 and p3 are the standbys 2 and 3.
 type restored struct {
-	*state.State
+	*statetest.Rack
 	t     *testing.T
-	now   time.Time
 	watch Watch
 }
 
 func newRestored(t *testing.T) *restored {
-	r := &restored{State: state.New(), t: t, now: noon}
+	r := &restored{Rack: statetest.NewWith(t, statetest.Options{Now: noon}), t: t}
 	spec := api.ServiceSpec{
 		Name: key.Service, Resource: "postgres", Singleton: true, Copies: 3, Scale: api.Scale{Count: 1}, Internal: true,
 		Port: api.Port{Number: 5432, Scheme: api.SchemeTCP}, Volumes: []api.Volume{{Name: "data", Path: "/data"}},
 	}
-	r.must(state.RaiseFormat{To: state.FormatNewest}, state.CreateApp{App: api.App{Name: "shop"}})
+	r.Must(state.CreateApp{App: api.App{Name: "shop"}})
 	for _, id := range []api.NodeID{"n1", "n2", "n3"} {
-		r.must(state.RegisterNode{Node: api.Node{ID: id, Name: string(id), Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
+		r.Must(state.RegisterNode{Node: api.Node{ID: id, Name: string(id), Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
 	}
-	r.must(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{spec}}},
+	r.Must(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{spec}}},
 		state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}},
 		state.SetWant{Key: key, Want: []api.Want{{Release: "R1", Count: 1}}},
 		state.ApplyPlan{Place: []api.Group{{Key: key, Release: "R1", Copies: []api.Copy{{ID: "p1", Slot: 1, Node: "n1"}}}}})
 	healthy := api.ProcessStatus{State: api.StateRunning, Started: noon, Health: api.HealthHealthy, Healthy: noon, Addr: "10.88.0.2"}
 	r.report(1, healthy)
 	for _, n := range []int32{2, 3} {
-		r.must(state.AddStandby{Database: r.database(), Node: api.NodeID(fmt.Sprint("n", n)), Suffix: fmt.Sprint(n)})
-		r.must(state.StartStandby{Database: r.database(), Standby: n, Process: api.ProcessID(fmt.Sprint("p", n)), Release: "R1"})
+		r.Must(state.AddStandby{Database: r.database(), Node: api.NodeID(fmt.Sprint("n", n)), Suffix: fmt.Sprint(n)})
+		r.Must(state.StartStandby{Database: r.database(), Standby: n, Process: api.ProcessID(fmt.Sprint("p", n)), Release: "R1"})
 		r.report(n, healthy)
-		r.must(state.SetStandby{Database: r.database(), Standby: n, Status: api.StandbySync})
+		r.Must(state.SetStandby{Database: r.database(), Standby: n, Status: api.StandbySync})
 	}
-	r.must(state.ConfirmStandbys{Database: r.database()})
+	r.Must(state.ConfirmStandbys{Database: r.database()})
 	return r
 }
 
 func (r *restored) record() *api.VolumeRecord { return r.View().VolumesOf(key)[0] }
 func (r *restored) database() state.Database  { return state.DatabaseOf(r.record()) }
 
-func (r *restored) must(commands ...state.Command) {
-	r.t.Helper()
-	for _, c := range commands {
-		if res := r.Apply(r.View().Index()+1, state.Entry{At: r.now, Command: c}); res.Err != nil || len(res.Dropped) > 0 {
-			r.t.Fatalf("%s: %v %q", c.Type(), res.Err, res.Dropped)
-		}
-	}
-}
-
 func (r *restored) report(n int32, status api.ProcessStatus) {
 	r.t.Helper()
-	r.must(state.Reporting(api.NodeID(fmt.Sprint("n", n)),
+	r.Must(state.Reporting(api.NodeID(fmt.Sprint("n", n)),
 		map[api.ProcessID]api.ProcessStatus{api.ProcessID(fmt.Sprint("p", n)): status}))
 }
 
 // run takes steps for a minute. Each process gives one answer to all orders; one without an answer cannot be reached.
 func (r *restored) run(answers map[api.ProcessID]Answer) {
 	r.t.Helper()
-	for end, commands := r.now.Add(time.Minute), 0; r.now.Before(end); r.now = r.now.Add(100 * time.Millisecond) {
-		next := r.watch.Step(r.View(), r.record(), steps.Input{Now: r.now, IDs: api.NewIDs(r.View().Index()), Leader: noon})
+	for end, commands := r.Now.Add(time.Minute), 0; r.Now.Before(end); r.Now = r.Now.Add(100 * time.Millisecond) {
+		next := r.watch.Step(r.View(), r.record(), steps.Input{Now: r.Now, IDs: api.NewIDs(r.View().Index()), Leader: noon})
 		if next.Command != nil {
-			r.must(next.Command)
+			r.Must(next.Command)
 			if commands++; commands > 20 {
 				r.t.Fatalf("the step does not come to rest: %+v", next.Command)
 			}
@@ -83,7 +74,7 @@ func (r *restored) run(answers map[api.ProcessID]Answer) {
 			if !reached {
 				a.Problem = "no answer"
 			}
-			r.watch.Answered(o, a, r.now)
+			r.watch.Answered(o, a, r.Now)
 		}
 	}
 }
@@ -96,8 +87,8 @@ func TestWhichCopyHasTheNewestData(t *testing.T) {
 	}
 	follows := func(timeline uint64) Answer { return Answer{Problem: "newer roles", Newer: 99, Timeline: timeline} }
 	demoted := Answer{Problem: api.ProblemForgotten, WasStandby: true, Timeline: 2}
-	lose := func(r *restored) { r.must(state.SetNodeStatus{Node: "n1", Status: api.NodeDown}) }
-	alone := func(r *restored) { r.must(state.DoubtStandbys{Database: r.database()}) }
+	lose := func(r *restored) { r.Must(state.SetNodeStatus{Node: "n1", Status: api.NodeDown}) }
+	alone := func(r *restored) { r.Must(state.DoubtStandbys{Database: r.database()}) }
 	end := func(r *restored) {
 		r.report(3, api.ProcessStatus{State: api.StateExited, ExitCode: api.ExitWasPrimary, Finished: noon,
 			Lines: api.TextsOf([]string{"error: these data are those of a primary of timeline 2, which the servers have forgotten"})})
@@ -150,9 +141,9 @@ func TestWhichCopyHasTheNewestData(t *testing.T) {
 // TestAPromotionForgetsNothing: the other standby may tell of the new timeline before the new primary does.
 func TestAPromotionForgetsNothing(t *testing.T) {
 	r := newRestored(t)
-	r.must(state.SetNodeStatus{Node: "n1", Status: api.NodeDown})
+	r.Must(state.SetNodeStatus{Node: "n1", Status: api.NodeDown})
 	r.run(map[api.ProcessID]Answer{"p2": {Timeline: 1, Position: 9}})
-	r.must(state.PromoteStandby{Database: r.database(), Standby: 2, Fenced: []int32{2, 3}})
+	r.Must(state.PromoteStandby{Database: r.database(), Standby: 2, Fenced: []int32{2, 3}})
 	r.run(map[api.ProcessID]Answer{"p3": {Timeline: 2}})
 	if f := r.View().ForgottenOf(r.record()); f != nil {
 		t.Errorf("after a failover, %s", f.Cause)
@@ -166,7 +157,7 @@ func TestTheNewestPrimaryComesBackLate(t *testing.T) {
 	first, _ := r.View().Process("p1")
 	healthy := first.Observed
 	r.report(1, api.ProcessStatus{State: api.StateExited, Finished: noon})
-	r.must(state.ApplyPlan{Place: []api.Group{{Key: key, Release: "R1", Copies: []api.Copy{{ID: "p4", Slot: 1, Node: "n1"}}}}},
+	r.Must(state.ApplyPlan{Place: []api.Group{{Key: key, Release: "R1", Copies: []api.Copy{{ID: "p4", Slot: 1, Node: "n1"}}}}},
 		state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"p4": healthy}))
 	answers := map[api.ProcessID]Answer{
 		"p4": {Obeys: true, Timeline: 1},

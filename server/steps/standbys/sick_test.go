@@ -15,13 +15,13 @@ import (
 // standbys find are given; a write with a Problem never reaches it.
 func (r *restored) examined(write, finding Answer) *api.Replication {
 	polled := Answer{Obeys: true, Senders: []Sender{{Standby: 2, Sync: true}, {Standby: 3, Sync: true}}}
-	for end := r.now.Add(time.Minute); r.now.Before(end) && !r.record().Switching(); r.now = r.now.Add(100 * time.Millisecond) {
-		next := r.watch.Step(r.View(), r.record(), steps.Input{Now: r.now, IDs: api.NewIDs(r.View().Index()), Leader: noon})
+	for end := r.Now.Add(time.Minute); r.Now.Before(end) && !r.record().Switching(); r.Now = r.Now.Add(100 * time.Millisecond) {
+		next := r.watch.Step(r.View(), r.record(), steps.Input{Now: r.Now, IDs: api.NewIDs(r.View().Index()), Leader: noon})
 		if next.Command != nil {
-			r.must(next.Command)
+			r.Must(next.Command)
 		}
 		for _, o := range next.Orders {
-			r.watch.Answered(o, map[Kind]Answer{Poll: polled, Write: write, Examine: finding}[o.Kind], r.now)
+			r.watch.Answered(o, map[Kind]Answer{Poll: polled, Write: write, Examine: finding}[o.Kind], r.Now)
 		}
 	}
 	return r.record().Replication
@@ -62,7 +62,7 @@ func TestWhenASickPrimaryIsReplaced(t *testing.T) {
 func TestAnAdminReplacesASickPrimary(t *testing.T) {
 	r := newRestored(t)
 	r.examined(Answer{Problem: "no answer"}, Answer{Fault: Silent, Busy: true})
-	r.must(state.ForceFailover{Database: r.database()})
+	r.Must(state.ForceFailover{Database: r.database()})
 	if s := r.record().Replication.Switch; s == nil || s.Forced {
 		t.Errorf("the switch is %+v", s)
 	}
@@ -79,14 +79,14 @@ func TestADatabaseAilsUntilItsNewPrimaryServes(t *testing.T) {
 	}
 	r.examined(Answer{Problem: "no answer"}, Answer{Fault: Silent})
 	ails("during the failover", true)
-	r.must(state.PromoteStandby{Database: r.database(), Standby: 2, Fenced: []int32{2, 3}})
+	r.Must(state.PromoteStandby{Database: r.database(), Standby: 2, Fenced: []int32{2, 3}})
 	ails("before clients reach the new primary", true)
-	r.must(state.ConfirmStandbys{Database: r.database()})
+	r.Must(state.ConfirmStandbys{Database: r.database()})
 	ails("after the failover", false)
 
-	r.must(state.BeginSwitch{Database: r.database(), To: 3, Reason: "the service was restarted"})
+	r.Must(state.BeginSwitch{Database: r.database(), To: 3, Reason: "the service was restarted"})
 	ails("during a planned switch", false)
-	r.must(state.PromoteStandby{Database: r.database(), Standby: 3, Fenced: []int32{3}})
+	r.Must(state.PromoteStandby{Database: r.database(), Standby: 3, Fenced: []int32{3}})
 	ails("at the end of a planned switch", false)
 }
 
@@ -94,12 +94,12 @@ func TestADatabaseAilsUntilItsNewPrimaryServes(t *testing.T) {
 func TestASickPrimaryStaysAfterASwitchWasGivenUp(t *testing.T) {
 	r := newRestored(t)
 	first, _ := r.View().Process("p1")
-	r.must(state.BeginSwitch{Database: r.database(), To: 2, Reason: "the service was restarted"})
+	r.Must(state.BeginSwitch{Database: r.database(), To: 2, Reason: "the service was restarted"})
 	r.report(1, api.ProcessStatus{State: api.StateExited})
-	r.must(state.AbortSwitch{Database: r.database(), Reason: "a standby is away"},
+	r.Must(state.AbortSwitch{Database: r.database(), Reason: "a standby is away"},
 		state.ApplyPlan{Place: []api.Group{{Key: key, Release: "R1", Copies: []api.Copy{{ID: "p4", Slot: 1, Node: "n1"}}}}},
 		state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"p4": first.Observed}))
-	r.must(state.ConfirmStandbys{Database: r.database()})
+	r.Must(state.ConfirmStandbys{Database: r.database()})
 
 	write, finding := Answer{Problem: "no answer"}, Answer{Fault: Silent}
 	for minute := range 5 {
@@ -115,10 +115,10 @@ func TestASickPrimaryStaysAfterASwitchWasGivenUp(t *testing.T) {
 // TestForceIsAdvisedOnlyBeforeTheFailover: the same command may lose commits once a standby takes over.
 func TestForceIsAdvisedOnlyBeforeTheFailover(t *testing.T) {
 	r := newRestored(t)
-	r.must(state.UpdateDeployment{Deployment: api.Deployment{ID: "D1", Status: api.DeploySucceeded}})
+	r.Must(state.UpdateDeployment{Deployment: api.Deployment{ID: "D1", Status: api.DeploySucceeded}})
 	advice := func() string {
 		t.Helper()
-		for _, found := range troubles.Find(r.View(), troubles.Input{Now: r.now}) {
+		for _, found := range troubles.Find(r.View(), troubles.Input{Now: r.Now}) {
 			if found.Kind == api.TroubleDatabase && found.State == "sick" {
 				return found.Advice
 			}
@@ -130,7 +130,7 @@ func TestForceIsAdvisedOnlyBeforeTheFailover(t *testing.T) {
 	if got := advice(); !strings.Contains(got, "--force") {
 		t.Errorf("before the failover, the advice is %q", got)
 	}
-	r.must(state.ForceFailover{Database: r.database()})
+	r.Must(state.ForceFailover{Database: r.database()})
 	if got := advice(); got != "" {
 		t.Errorf("during the failover, the advice is %q", got)
 	}

@@ -214,7 +214,7 @@ func (p *pass) note() state.Command {
 			if c, ok := p.last(s.Process, kind, p.x.Revision); ok && c.answer.Problem != "" {
 				problem, unfit = c.answer.Problem, c.answer.Unfit
 				if c.answer.WasPrimary {
-					reason = p.v.Stated(api.ReasonWasPrimary)
+					reason = api.ReasonWasPrimary
 				}
 			}
 		}

@@ -22,7 +22,7 @@ func TestWhenAnUnreachablePrimaryIsReplaced(t *testing.T) {
 		r := newRestored(t)
 		answers := map[api.NodeID]Answer{"n2": {Streams: true}, "n3": {Streams: true}}
 		for _, n := range c.silent {
-			r.must(state.MarkSilent{Node: n, From: api.NodeReady, To: api.NodeUnreachable})
+			r.Must(state.MarkSilent{Node: n, From: api.NodeReady, To: api.NodeUnreachable})
 			answers[n] = Answer{Problem: "no answer"}
 		}
 		if got := r.untilSwitch(func(o Order) Answer { return answers[o.Process.Node] }); got != c.after {
@@ -49,15 +49,15 @@ const never = 10 * time.Minute
 
 // untilSwitch takes a step each second, and returns when a switch began.
 func (r *restored) untilSwitch(answer func(Order) Answer) time.Duration {
-	for r.now.Sub(noon) < never && !r.record().Switching() {
-		r.now = r.now.Add(time.Second)
-		next := r.watch.Step(r.View(), r.record(), steps.Input{Now: r.now, IDs: api.NewIDs(r.View().Index()), Leader: noon})
+	for r.Now.Sub(noon) < never && !r.record().Switching() {
+		r.Now = r.Now.Add(time.Second)
+		next := r.watch.Step(r.View(), r.record(), steps.Input{Now: r.Now, IDs: api.NewIDs(r.View().Index()), Leader: noon})
 		if next.Command != nil {
-			r.must(next.Command)
+			r.Must(next.Command)
 		}
 		for _, o := range next.Orders {
-			r.watch.Answered(o, answer(o), r.now)
+			r.watch.Answered(o, answer(o), r.Now)
 		}
 	}
-	return r.now.Sub(noon)
+	return r.Now.Sub(noon)
 }

@@ -7,6 +7,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // TestStep: nodes that are ready are registered, those that drain are removed, and the last one that works stays.
@@ -29,18 +30,13 @@ func TestStep(t *testing.T) {
 		{"by address", nil, Group{ByAddress: true}, "register [10.0.0.1 10.0.0.2]", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := state.New()
-			apply := func(cmd state.Command) {
-				if res := r.Apply(r.View().Index()+1, state.Entry{At: time.Now(), Command: cmd}); res.Err != nil {
-					t.Fatal(res.Err)
-				}
-			}
+			r := statetest.NewWith(t, statetest.Options{Clock: time.Now})
 			for i, id := range []api.NodeID{"a", "b"} {
-				apply(state.RegisterNode{Node: api.Node{ID: id, Name: string(id), BootID: "1", Router: true, Capacity: api.Amount{CPU: 1, Memory: 1},
+				r.Must(state.RegisterNode{Node: api.Node{ID: id, Name: string(id), BootID: "1", Router: true, Capacity: api.Amount{CPU: 1, Memory: 1},
 					Addr: fmt.Sprintf("10.0.0.%d", i+1), Attributes: map[string]string{api.AttributeInstance: "i-" + string(id)}}})
 			}
 			for _, id := range c.drains {
-				apply(state.UpdateNode{Node: id, Draining: new(true)})
+				r.Must(state.UpdateNode{Node: id, Draining: new(true)})
 			}
 			p, got, held := Step(r.View(), api.DefaultPool, c.group), "", ""
 			if len(p.Register) > 0 {

@@ -10,36 +10,29 @@ import (
 	"slipway/api/pools"
 	"slipway/internal/waiting"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/server/steps"
 )
 
 type rack struct {
+	*statetest.Rack
 	t     *testing.T
-	state *state.State
 	in    steps.Input
 	watch Watch
 }
 
 func newRack(t *testing.T) *rack {
-	r := &rack{t: t, state: state.New(), in: steps.Input{Now: time.Unix(1e9, 0)}}
-	r.apply(state.CreateApp{App: api.App{Name: "shop"}},
+	r := &rack{t: t, in: steps.Input{Now: time.Unix(1e9, 0)}}
+	r.Rack = statetest.NewWith(t, statetest.Options{Clock: func() time.Time { return r.in.Now }})
+	r.Must(state.CreateApp{App: api.App{Name: "shop"}},
 		state.RegisterNode{Node: api.Node{ID: "n1", Name: "n1", Capacity: api.Amount{CPU: 4000, Memory: api.GiB}}})
 	return r
-}
-
-func (r *rack) apply(cmds ...state.Command) {
-	r.t.Helper()
-	for _, c := range cmds {
-		if got := r.state.Apply(r.state.View().Index()+1, state.Entry{At: r.in.Now, Command: c}); got.Err != nil {
-			r.t.Fatalf("%s: %v", c.Type(), got.Err)
-		}
-	}
 }
 
 // build adds a build for which the scheduler has found no room. Its process has the same ID.
 func (r *rack) build(id api.BuildID) {
 	p := api.Process{ID: api.ProcessID(id), App: "shop", Service: "build", Kind: api.KindBuild, Build: id}
-	r.apply(state.CreateBuild{Build: api.Build{ID: id, App: "shop"}}, state.CreateProcess{Process: p},
+	r.Must(state.CreateBuild{Build: api.Build{ID: id, App: "shop"}}, state.CreateProcess{Process: p},
 		state.StartBuild{Build: id, Process: p.ID}, state.ApplyPlan{Pending: map[api.ProcessID]string{p.ID: "no room"}})
 }
 
@@ -48,10 +41,10 @@ func (r *rack) waits(id api.ProcessID, d time.Duration, want bool) {
 	r.t.Helper()
 	for _, passes := range []time.Duration{0, d} {
 		r.in.Now = r.in.Now.Add(passes)
-		cmds, _ := r.watch.Step(r.state.View(), state.Everything(), r.in)
-		r.apply(cmds...)
+		cmds, _ := r.watch.Step(r.View(), state.Everything(), r.in)
+		r.Must(cmds...)
 	}
-	if p, _ := r.state.View().Process(id); p.Live() != want {
+	if p, _ := r.View().Process(id); p.Live() != want {
 		r.t.Fatalf("after %s more: %+v", d, p)
 	}
 }
@@ -60,13 +53,13 @@ func TestABuildWaitsItsTurn(t *testing.T) {
 	r := newRack(t)
 	r.build("B1")
 	r.build("B2")
-	r.apply(state.ApplyPlan{Assign: []api.Assign{{Process: "B1", Node: "n1"}}})
+	r.Must(state.ApplyPlan{Assign: []api.Assign{{Process: "B1", Node: "n1"}}})
 	r.waits("B2", 2*time.Hour, true)
 	r.waits("B1", 0, true)
-	r.apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"B1": {State: api.StateExited}}))
+	r.Must(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"B1": {State: api.StateExited}}))
 	r.waits("B2", waiting.RebootMax-time.Second, true)
 	r.waits("B2", time.Second, false)
-	b, _ := r.state.View().Build("B2")
+	b, _ := r.View().Build("B2")
 	if b.Status != api.BuildFailed || b.Cancelled || !strings.Contains(b.Failure, "no room") {
 		t.Errorf("%+v", b)
 	}
@@ -76,7 +69,7 @@ func TestABuildWaitsWhileAPoolCanGrow(t *testing.T) {
 	for _, most := range []int{1, 2} {
 		r := newRack(t)
 		growth := &pools.Growth{Max: most, Provider: pools.Command, Program: "/bin/grow", Idle: time.Hour}
-		r.apply(state.SetGrowth{Pool: api.DefaultPool, Growth: growth})
+		r.Must(state.SetGrowth{Pool: api.DefaultPool, Growth: growth})
 		r.build("B1")
 		r.waits("B1", waiting.GrowthMax-time.Second, most > 1)
 		r.waits("B1", time.Second, false)

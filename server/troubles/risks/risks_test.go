@@ -12,6 +12,7 @@ import (
 	"slipway/api"
 	"slipway/manifest"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 	"slipway/scheduler"
 	"slipway/server/troubles/risks"
 )
@@ -20,7 +21,7 @@ var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
 // world is a rack with the app shop, whose copies are ready as soon as they are placed.
 type world struct {
-	*state.State
+	*statetest.Rack
 	t        *testing.T
 	in       scheduler.Input
 	rack     risks.Rack
@@ -38,20 +39,11 @@ type world struct {
 //	risks [NAME …]
 func TestTranscripts(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
-		w := &world{State: state.New(), t: t, in: scheduler.Input{Now: noon, IDs: api.NewIDs(1)},
+		w := &world{Rack: statetest.NewWith(t, statetest.Options{Now: noon}), t: t, in: scheduler.Input{Now: noon, IDs: api.NewIDs(1)},
 			protects: map[string]func(*risks.Data){}}
-		w.must(state.RaiseFormat{To: state.FormatNewest}, state.CreateApp{App: api.App{Name: "shop"}})
+		w.Must(state.CreateApp{App: api.App{Name: "shop"}})
 		datadriven.RunTest(t, path, w.play)
 	})
-}
-
-func (w *world) must(commands ...state.Command) {
-	w.t.Helper()
-	for _, c := range commands {
-		if res := w.Apply(w.View().Index()+1, state.Entry{At: noon, Command: c}); res.Err != nil {
-			w.t.Fatalf("%s: %v", c.Type(), res.Err)
-		}
-	}
 }
 
 func (w *world) play(t *testing.T, d *datadriven.TestData) string {
@@ -62,7 +54,7 @@ func (w *world) play(t *testing.T, d *datadriven.TestData) string {
 			if len(a.Vals) > 0 {
 				n.Labels = map[string]string{"zone": a.Vals[0]}
 			}
-			w.must(state.RegisterNode{Node: n})
+			w.Must(state.RegisterNode{Node: n})
 		}
 	case "servers":
 		w.rack.Servers = nil
@@ -96,19 +88,19 @@ func (w *world) deploy(text string) string {
 		notes = risks.Worse(w.View(), w.active, next, w.in)
 	}
 	w.active = next
-	w.must(state.CreateRelease{Release: *next},
+	w.Must(state.CreateRelease{Release: *next},
 		state.CreateDeployment{Deployment: api.Deployment{ID: w.in.IDs.Deployment(), App: "shop", Release: next.ID}})
 	for _, p := range slices.Collect(w.View().ProcessesOfApp("shop")) {
-		w.must(state.StopProcess{Process: p.ID}, state.Reporting(p.Node,
+		w.Must(state.StopProcess{Process: p.ID}, state.Reporting(p.Node,
 			map[api.ProcessID]api.ProcessStatus{p.ID: {State: api.StateExited}}), state.Reap{Processes: []api.ProcessID{p.ID}})
 	}
 	for _, s := range next.Services {
 		k := api.ServiceKey{App: "shop", Service: s.Name}
-		w.must(state.SetWant{Key: k, Want: []api.Want{{Release: next.ID, Count: s.Scale.Count}}})
+		w.Must(state.SetWant{Key: k, Want: []api.Want{{Release: next.ID, Count: s.Scale.Count}}})
 		plan, _ := scheduler.Schedule(w.View(), []api.ServiceKey{k}, nil, w.in)
-		w.must(state.ApplyPlan{Place: plan.Place})
+		w.Must(state.ApplyPlan{Place: plan.Place})
 		for _, p := range slices.Collect(w.View().LiveOf(k)) {
-			w.must(state.Reporting(p.Node, map[api.ProcessID]api.ProcessStatus{
+			w.Must(state.Reporting(p.Node, map[api.ProcessID]api.ProcessStatus{
 				p.ID: {State: api.StateRunning, Health: api.HealthHealthy, Started: noon}}),
 				state.SetReady{Ready: []api.ProcessID{p.ID}})
 		}
