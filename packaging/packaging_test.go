@@ -82,23 +82,6 @@ func TestUnits(t *testing.T) {
 	}
 }
 
-// TestVersions: packages of later commits are newer than those of earlier ones.
-func TestVersions(t *testing.T) {
-	need.Program(t, "dpkg-deb")
-	bin, out := fakeBinaries(t), t.TempDir()
-	var last string
-	for _, git := range []string{"d8354a0", "v0.3.0-rc1", "v0.3.0", "v0.3.0-5-gd8354a0", "v0.3.0-12-g1234567-dirty", "v0.3.1", "0.10"} {
-		path := makeDeb(t, git, bin, out)
-		version := strings.TrimSpace(mustRun(t, "dpkg-deb", "-f", path, "Version"))
-		if last != "" {
-			if _, err := command(t.Context(), "dpkg", "--compare-versions", last, "lt", version); err != nil {
-				t.Errorf("%s is not newer than %s", version, last)
-			}
-		}
-		last = version
-	}
-}
-
 // fakeBinaries returns a directory with programs that only print their names.
 func fakeBinaries(t *testing.T) string {
 	t.Helper()

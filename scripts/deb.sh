@@ -19,11 +19,11 @@ command -v dpkg-deb >/dev/null || {
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || echo 0)}
 export SOURCE_DATE_EPOCH
 
-# A version of git, such as v0.3.1-5-gd8354a0-dirty or d8354a0, as Debian sorts it: after 0.3.1, before
-# 0.3.2; one that names no release comes before all, and later commits after earlier ones.
+# Debian writes a pre-release with a tilde: v0.6.0-rc1 becomes 0.6.0~rc1, which sorts before 0.6.0. A version that
+# names no release, such as d8354a0, comes before all others.
 version=${version#v}
 case $version in
-[0-9]*.[0-9]*) version=$(echo "$version" | sed "s/-rc/~rc/; s/-/+/; s/-/./g") ;;
+[0-9]*.[0-9]*) version=$(echo "$version" | sed "s/-/~/; s/-/./g") ;;
 *) version="0~git$(date -u -d "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S).$(echo "$version" | tr -c 'A-Za-z0-9.+~\n' .)" ;;
 esac
 arch=${ARCH:-$(dpkg --print-architecture)}

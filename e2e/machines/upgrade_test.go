@@ -12,13 +12,15 @@ import (
 	"slipway/api"
 	"slipway/e2e/need"
 	"slipway/e2e/programs"
+	"slipway/raftstore/state"
 )
 
 // byHand installs the last release as its manual says: servers on the first three machines, and nodes on all but the
 // first. So there are machines of all three kinds, and the rack does not know how ssh reaches them.
 func (l *lab) byHand() {
 	released := programs.LastRelease()
-	deb, first := l.deb(released.Tree(l.t), released.Version, released.Programs(l.t)), l.boxes[0]
+	ofCheckout := "v" + released.Version + "-2654-g" + released.Commit[:8] // the package of a clone without tags
+	deb, first := l.deb(released.Tree(l.t), ofCheckout, released.Programs(l.t)), l.boxes[0]
 	data, addr := first.Dir()+"/lib/slipway/server/", first.Addr().String()+":7420"
 	start := func(b *box, role, addresses, enter string) {
 		b.run(fmt.Sprintf(`cd /etc/slipway && sed -i 's|^SLIPWAY_ADDRESSES=.*|&%s|; s|^SLIPWAY_START=.*|&%s|; s|localhost|%s|' %[4]s.env &&
@@ -61,7 +63,7 @@ func TestUpgradeAndRebootUnderLoad(t *testing.T) {
 	}
 	before := processes()
 
-	l.persist("probe send unpack upgrade", "rack", "upgrade", "--package", l.deb("../..", "v0.5.0", l.bin))
+	l.persist("probe send unpack upgrade", "rack", "upgrade", "--package", l.deb("../..", l.local("../../scripts/version.sh"), l.bin))
 	l.isWhole(3, 5, "dev")
 	load.unharmed("upgrade")
 	backups, _ := filepath.Glob(l.path("rack-*.backup"))
@@ -71,7 +73,9 @@ func TestUpgradeAndRebootUnderLoad(t *testing.T) {
 	l.write("passphrase", passphrase) // the backup is the way back, so the last release must open it
 	l.local(filepath.Join(programs.LastRelease().Programs(t), "slipwayd"), "restore", backups[0],
 		"--passphrase-file", l.path("passphrase"), "--dir", l.path("restored"), "--advertise", "127.0.0.1")
-	l.must("rack", "upgrade", "--finish")
+	if programs.LastRelease().Format < state.FormatNewest {
+		l.must("rack", "upgrade", "--finish")
+	}
 
 	sql := l.ledger()
 	sql("CREATE TABLE kept AS SELECT 42 AS answer")

@@ -141,6 +141,7 @@ func TestVersions(t *testing.T) {
 	all := rackOf("Ln")
 	for version, want := range map[string]string{
 		"v0.3.0-12-gabc": "", "0.2.1": "", "dev": "", "v0.1.9": "newer than the package", "v0.4.0": "first upgrade to 0.3",
+		"v0.2.0-20270101120000.7.gabc": "newer than the package", "v0.2.0+20270101120000.7.gabc": "",
 	} {
 		says(t, version, all.checkVersion(version), want)
 	}

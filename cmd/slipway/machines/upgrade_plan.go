@@ -2,6 +2,9 @@ package machines
 
 import (
 	"strconv"
+	"strings"
+
+	"golang.org/x/mod/semver"
 
 	"slipway/api"
 	"slipway/api/pattern"
@@ -57,6 +60,12 @@ func release(version string) (major, minor int, ok bool) {
 	return major, minor, true
 }
 
+// isOlder reports whether version a comes before b. It is false if either is not a semantic version.
+func isOlder(a, b string) bool {
+	a, b = "v"+strings.TrimPrefix(a, "v"), "v"+strings.TrimPrefix(b, "v")
+	return semver.IsValid(a) && semver.IsValid(b) && semver.Compare(a, b) < 0
+}
+
 // checkVersion returns an error if a version is older than that of a machine, or skips one.
 func (all fleet) checkVersion(version string) error {
 	major, minor, ok := release(version)
@@ -64,7 +73,7 @@ func (all fleet) checkVersion(version string) error {
 		for _, has := range m.versions() {
 			switch hasMajor, hasMinor, known := release(has); {
 			case !ok || !known:
-			case major < hasMajor || major == hasMajor && minor < hasMinor:
+			case isOlder(version, has):
 				return api.Errorf(api.CodeConflict, "%s runs %s, which is newer than the package (%s); to go back, see "+
 					"docs/rack/upgrade.md", m.name(), has, version)
 			case major == hasMajor && minor > hasMinor+1:
