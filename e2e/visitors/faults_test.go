@@ -77,6 +77,7 @@ func (s *scene) cutServers() {
 
 // cutPeers cuts a node off from the other nodes. It still reaches the servers.
 func (s *scene) cutPeers(m *machine) {
+	s.seen.lostPeers = true
 	if m.server != nil {
 		s.filter(m, "th dport 7420-7424 accept; th sport 7420-7424 accept; iifname eth0 drop")
 		return

@@ -99,6 +99,8 @@ type record struct {
 	culprits               []string    // the machines at fault
 	repeats                int         // how often the fault came back
 	thaws                  []time.Time // when paused machines continued
+	failedOver             bool        // the database has its primary on another machine at the end
+	lostPeers              bool        // a node reached the servers, but no other node
 
 	visits, control []visit
 	direct          []visit // sent to a router, past the load balancer

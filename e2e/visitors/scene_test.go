@@ -43,11 +43,14 @@ func (r *rack) play(c faultCase) record {
 	if c.deploying {
 		s.beginDeployment()
 	}
+	primary := s.nodeOf(database)
 	s.seen.began = time.Now()
 	c.fault(s)
 	s.repair()
 	if err := s.awaitHealing(); err != nil {
 		s.seen.unhealed = err.Error()
+	} else {
+		s.seen.failedOver = s.nodeOf(database) != primary
 	}
 	stop()
 	s.seen.stored = s.readBack()
@@ -55,6 +58,11 @@ func (r *rack) play(c faultCase) record {
 	for _, p := range promises {
 		if found := p.check(s.seen); len(found) > 0 && !c.compared {
 			s.T.Errorf("BROKEN %s: %s", p.name, strings.Join(found, "; "))
+		}
+	}
+	for _, of := range streams {
+		if name := s.seen.knownGap(of); name != "" {
+			s.T.Logf("KNOWN GAP %s: %s; %d more %s failed than in the control", c.name, name, s.seen.excess(of), of.name)
 		}
 	}
 	s.T.Logf("RESULT %s %s passed=%t", c.name, s.seen.result(), !s.T.Failed())

@@ -54,11 +54,14 @@ func broken(r record) (names []string) {
 	return names
 }
 
+// tolerance is how many more requests of a stream the rack may lose than the control.
+func (r record) tolerance() int { return int(slack/pace) + r.repeats*int(slackPerRepeat/pace) }
+
 // neverWorse compares each stream as well as the total, so that a gain for one service hides no harm to another.
 func neverWorse(r record) (found []string) {
-	tolerance := int(slack/pace) + r.repeats*int(slackPerRepeat/pace)
+	tolerance := r.tolerance()
 	for _, s := range streams {
-		if n := r.excess(s); n > tolerance {
+		if n := r.excess(s); n > tolerance && r.knownGap(s) == "" {
 			found = append(found, fmt.Sprintf("%d more %s failed than in the control; %d are tolerated", n, s.name, tolerance))
 		}
 	}

@@ -3,6 +3,7 @@ package visitors
 import (
 	"flag"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,6 +20,24 @@ var (
 func TestCommonFaults(t *testing.T) {
 	need.Rack(t)
 	run(t, 1, on(together, serversCut(12), unplugged.untilHealed(lone)))
+}
+
+// TestASampleOfFaults has one case for each kind of fault that a rack is likely to meet. It is part of the release check.
+func TestASampleOfFaults(t *testing.T) {
+	need.Long(t)
+	run(t, 2, slices.Concat(
+		on(together,
+			poweredOff.untilHealed(database),
+			isolated.lasting(30, lone),
+			serverDead.lasting(20, leader).expecting(unnoticed),
+			faultCase{name: "peers-cut-heals", fault: peersCutHeals},
+			faultCase{name: "blackout", fault: blackout, terms: terms{noLeader: true, noSpare: true}}),
+		on(separate,
+			crashing(web, web),
+			crashing(engine, database).expecting(unnoticed),
+			serversCut(30).duringDeployment(),
+			diskFull.untilNamed(files),
+			faultCase{name: "singleton-cut-off", fault: takeover(singleton)})))
 }
 
 // TestEveryFault runs all cases. They are one test so that they can share racks.
