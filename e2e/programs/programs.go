@@ -27,8 +27,21 @@ func Need(t testing.TB) (dir string) {
 	return dir
 }
 
+// OfARack are the packages of the programs that Need returns.
+var OfARack = []string{"slipway/cmd/slipway", "slipway/cmd/slipwayd", "slipway/cmd/sliplog", "slipway/e2e/rack/testapp"}
+
+// Tests that run in a virtual machine have no sources and no network. There, GuestVariable names a directory with
+// their programs, and its subdirectory GuestImages has the layers of base images.
+const (
+	GuestVariable = "SLIPWAY_GUEST_PROGRAMS"
+	GuestImages   = "images"
+)
+
 // current builds the programs once in each process, and never in two processes at the same time.
 var current = sync.OnceValues(func() (string, error) {
+	if dir := os.Getenv(GuestVariable); dir != "" {
+		return dir, nil
+	}
 	root, err := root()
 	if err != nil {
 		return "", err
@@ -37,8 +50,7 @@ var current = sync.OnceValues(func() (string, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
 	}
-	return dir, buildLocked(dir, "slipway/cmd/slipway", "slipway/cmd/slipwayd", "slipway/cmd/sliplog",
-		"slipway/e2e/rack/testapp")
+	return dir, buildLocked(dir, OfARack...)
 })
 
 // buildLocked is Build, when no other process builds into the directory.
