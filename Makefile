@@ -56,31 +56,29 @@ cluster-down:
 	@scripts/cluster.sh down $(CLUSTER)
 	rm -rf $(CLUSTER)
 
-## test: the quick tests, and the life of an app on a real rack
+## test: the quick tests, and the life of an app on a real rack; RACE=1 adds the race detector, as CI does
 test:
 	@scripts/preflight.sh test
-	@$(GO) run ./e2e/suite test
+	@$(if $(RACE),scripts/install.sh gcc)
+	@$(GO) run ./e2e/suite test $(if $(RACE),race)
 
-## ci: what CI adds: the linter, the race detector, more racks, the release before, fuzzing
+## ci: what CI adds: the linter, slow tests, more racks, the release before, fuzzing
 ci: lint
 	@scripts/install.sh gcc
 	@$(GO) run ./e2e/suite ci
 
-## long: the tests that take minutes; RUN=TestDrill runs one, PART=3/8 a part, and a new run continues
+## long: the tests that take minutes; RUN=release checks a release, RUN=TestDrill runs one, PART=3/8 a part, and a new run continues
 long:
 	@scripts/install.sh gcc
 	@$(GO) run ./e2e/suite long '$(value RUN)' '$(PART)'
 
-## lint: formatting, vet, staticcheck, and that the CLI builds for other systems
+## lint: formatting, vet and staticcheck
 lint: export GOGC = 200
 lint:
 	@files=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$files" || { echo "not gofmt-ed: $$files"; exit 1; }
 	$(GO) vet ./...
 	$(GO) vet -tags slipway_next ./raftstore/state
 	$(GO) tool staticcheck ./...
-	@for on in linux/arm64 darwin/arm64 windows/amd64; do \
-		GOOS=$${on%/*} GOARCH=$${on#*/} $(GO) build -o /dev/null ./cmd/slipway || exit 1; \
-	done
 
 ## bench: figures beside a peer or a floor of the same run, also written to bench.json
 # RUN='source|image' chooses parts, and BESIDE=COMMIT measures that version too. A $ in them is not for make.

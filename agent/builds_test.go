@@ -17,6 +17,7 @@ import (
 	"slipway/agent/logs"
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/e2e/need"
 )
 
 // sources is a server that sends one source in chunks, some of them empty.
@@ -88,6 +89,7 @@ func TestSourceIsReadInChunks(t *testing.T) {
 
 // TestBuildFailsClearly checks the errors of builds that fail before they need the build engine.
 func TestBuildFailsClearly(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	var archive bytes.Buffer
 	tw := tar.NewWriter(&archive)

@@ -216,6 +216,7 @@ type panel struct {
 
 // TestAlertsFire runs the tests of the alerts, which use made-up series.
 func TestAlertsFire(t *testing.T) {
+	need.Time(t)
 	promtool := need.Script(t, "promtool.sh") + "/promtool"
 	if out, err := exec.CommandContext(t.Context(), promtool, "check", "rules", alertsFile).CombinedOutput(); err != nil {
 		t.Errorf("%v: %s", err, out)

@@ -8,10 +8,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"slipway/e2e/need"
 )
 
 // TestImportFromGo runs the commands in docs/reference/go.md, with this repository in place of the one that the page names.
 func TestImportFromGo(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	page, err := os.ReadFile("reference/go.md")
 	if err != nil {

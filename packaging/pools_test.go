@@ -79,6 +79,7 @@ if [ "$1" = update ]; then touch lists; else [ -e lists ] && cp slipway.deb inst
 }
 
 func TestTheBootScriptOfPools(t *testing.T) {
+	need.Time(t)
 	need.Program(t, "curl")
 	sum := fmt.Sprintf("%x", sha256.Sum256([]byte("package")))
 	shellcheck.Check(t, map[string]string{"boot": userData(t, "https://example.com/slipway.deb", sum)})

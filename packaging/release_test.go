@@ -76,6 +76,7 @@ func members(t *testing.T, archive io.Reader) (names []string) {
 }
 
 func TestAReleaseHasTheSameBytesEachTime(t *testing.T) {
+	need.Time(t)
 	one := release(t, "v1.2.3", "umask 022; export TZ=UTC0")
 	other := release(t, "v1.2.3", `umask 077; chmod -R go= .; find . -exec touch -d 2001-02-03 {} +
 		mkdir tmp; chmod g+s tmp; export TMPDIR="$1/tmp" TZ=FAR-13 LC_ALL=C.UTF-8 GOAMD64=v3 GOFLAGS=-race`)
@@ -146,6 +147,7 @@ func (m *machine) install(dir, programs string, args ...string) (string, error) 
 }
 
 func TestInstallFromTheTar(t *testing.T) {
+	need.Time(t)
 	const all = "containerd runc nft ip mount"
 	first, m := release(t, "v1.0", ""), &machine{t: t, root: t.TempDir()}
 	old := unpack(t, first+"/slipway_1.0_linux_amd64.tar.gz")
@@ -184,4 +186,11 @@ func TestInstallFromTheTar(t *testing.T) {
 	}
 	mustRun(t, "install", "-D", "/dev/null", m.root+"/var/lib/dpkg/info/slipway.md5sums")
 	refused(old, all, "upgrade it with the .deb file")
+}
+
+func TestTheCLIBuildsForOtherSystems(t *testing.T) {
+	need.Long(t)
+	for _, on := range [][2]string{{"linux", "arm64"}, {"darwin", "arm64"}, {"windows", "amd64"}} {
+		mustRun(t, "env", "GOOS="+on[0], "GOARCH="+on[1], "go", "build", "-o", os.DevNull, "./cmd/slipway")
+	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // overTLS serves a handler on the loopback interface, and returns a transport that sends the requests for all hosts there.
@@ -104,6 +105,7 @@ func onlyLayers(send func(http.ResponseWriter, []byte)) func(http.ResponseWriter
 }
 
 func TestAnInterruptedDownloadIsNotALostServer(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	origin, _ := upstream(t)
 	cut := func(w http.ResponseWriter, b []byte) {

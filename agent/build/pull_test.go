@@ -22,6 +22,7 @@ import (
 
 	"slipway/agent/build/stepnet"
 	"slipway/api"
+	"slipway/e2e/need"
 	internet "slipway/e2e/upstream"
 )
 
@@ -184,6 +185,7 @@ func TestPullsAskOnlyForWhatIsNew(t *testing.T) {
 }
 
 func TestPullsKeepWhatTheyAreToldTo(t *testing.T) {
+	need.Time(t)
 	x := newPullTest(t)
 	old := someImage()
 	ref := x.Push(t, "team/app:1", old)
@@ -199,6 +201,7 @@ func TestPullsKeepWhatTheyAreToldTo(t *testing.T) {
 }
 
 func TestPullsInAnOutage(t *testing.T) {
+	need.Time(t)
 	x := newPullTest(t)
 	old := someImage()
 	ref := x.Push(t, "team/app:1", old)
@@ -226,6 +229,7 @@ func TestPullsInAnOutage(t *testing.T) {
 }
 
 func TestPullsResumeAfterSilence(t *testing.T) {
+	need.Time(t)
 	x := newPullTest(t)
 	x.silence = time.Second
 	image := someImage()

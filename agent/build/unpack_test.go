@@ -280,6 +280,7 @@ func (h *headers) Read(p []byte) (int, error) {
 
 // TestUnpackBoundsWhatItCannotCount: an archive that never ends is refused before it uses too much memory.
 func TestUnpackBoundsWhatItCannotCount(t *testing.T) {
+	need.Time(t)
 	need.NoRace(t)
 	for name, c := range map[string]struct {
 		archive io.Reader

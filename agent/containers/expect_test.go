@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // starter starts copies of a service with a volume, one after the other.
@@ -192,6 +193,7 @@ func (s *starter) fill(directory string) {
 
 // TestNothingStartsOnReplacedData: servers that were restored to an earlier state name a generation that is out of date.
 func TestNothingStartsOnReplacedData(t *testing.T) {
+	need.Time(t)
 	t.Run("before the restore", func(t *testing.T) {
 		s, first, second := restored(t)
 		s.refuses(s.on("shop", 0).start("data"), first, second, "mv ")

@@ -19,11 +19,13 @@ import (
 	"slipway/agent/network"
 	"slipway/api"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 	"slipway/internal/isolation"
 )
 
 // TestTheKernelDoesWhatThePolicySays tries each pair of processes, on one bridge and between nodes.
 func TestTheKernelDoesWhatThePolicySays(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	for _, direct := range []network.Direct{network.DirectNever, network.DirectAlways} {
 		r := newRack(t, direct)
@@ -192,6 +194,7 @@ func TestAProcessSendsNothingIntoTheOverlay(t *testing.T) {
 }
 
 func TestHostPortsAreNoWayAround(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	r := newRack(t, network.DirectNever)
 	r.start(0, "bank/api", api.HostPort{Host: 9000, Port: 80, Protocol: api.TCP})
@@ -351,6 +354,7 @@ func TestEachCallIsCountedOnce(t *testing.T) {
 }
 
 func TestDNSIsTestedAsAProcessWould(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	r := newRack(t, network.DirectNever)
 	n := r.nodes[0]

@@ -4,10 +4,12 @@ import (
 	"testing"
 
 	"slipway/agent/network"
+	"slipway/e2e/need"
 	"slipway/internal/isolation"
 )
 
 func TestOnlyOtherFirewallsFailTheTestOfForwarding(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	r := newRack(t, network.DirectNever)
 	n := r.nodes[0]

@@ -242,6 +242,7 @@ func (l *lan) awaitGone(n *node) {
 }
 
 func TestAHandoverKeepsConnections(t *testing.T) {
+	need.Time(t)
 	l := newLAN(t)
 	l.tell(api.FloatingAddress{Holder: "a", Deputy: "b", Term: 1}, l.a, l.b, l.c)
 	l.await(l.a, api.FloatingHeld, "")
@@ -284,6 +285,7 @@ func TestAHandoverKeepsConnections(t *testing.T) {
 }
 
 func TestTheAddressLeavesANodeThatFails(t *testing.T) {
+	need.Time(t)
 	l := newLAN(t)
 	l.tell(api.FloatingAddress{Holder: "a", Deputy: "b", Term: 1}, l.a, l.b, l.c)
 	l.connect(l.a)
@@ -312,6 +314,7 @@ func TestTheAddressLeavesANodeThatFails(t *testing.T) {
 }
 
 func TestAnAddressOfAnotherMachineIsNotTaken(t *testing.T) {
+	need.Time(t)
 	l := newLAN(t)
 	l.c.run("ip", "addr", "add", l.addrs[0]+"/24", "dev", "eth0")
 	l.c.run("ip", "addr", "add", l.addrs[1]+"/64", "dev", "eth0", "nodad")

@@ -18,6 +18,7 @@ import (
 
 	"slipway/api"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 	"slipway/runtime/logfmt"
 )
 
@@ -225,6 +226,7 @@ func numbered(t *testing.T, f files, n int) (lines []string) {
 // TestLinesWaitForARepair: while the password, the rights or the address are wrong, no line is lost, and none counts as
 // sent.
 func TestLinesWaitForARepair(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	for _, status := range []int{260, 302, 401, 403, 404, 405} {
 		t.Run(fmt.Sprint(status), func(t *testing.T) {
@@ -254,6 +256,7 @@ func TestLinesWaitForARepair(t *testing.T) {
 
 // TestALineThatAFirewallDenies: it costs only itself. A balancer with one broken server of two costs nothing.
 func TestALineThatAFirewallDenies(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	requests := 0
 	for name, c := range map[string]struct {

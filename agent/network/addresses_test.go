@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // allocator starts and ends processes on a node without a kernel.
@@ -89,6 +90,7 @@ func (h *host) reboot() {
 }
 
 func TestANodeRebootsWithoutServers(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	hosts := machines(t, 2, DirectAuto)
 	h := hosts[0]

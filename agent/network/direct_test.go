@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // probeAll probes the direct routes of a host, as Run does over time, until it is decided for each peer whether to use
@@ -65,6 +66,7 @@ var cloud = []string{
 // this out even if they do not know the cloud. They use the overlay there, and still do so after a restart of the
 // agent.
 func TestOverlayWhereForeignSourcesAreDropped(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	hosts, peers := rack(t, 2, DirectAuto)
 	one, two := hosts[0], hosts[1]
@@ -103,6 +105,7 @@ func TestOverlayWhereForeignSourcesAreDropped(t *testing.T) {
 
 // TestNodesFindTheirWay: running agents find a working path between their processes by themselves.
 func TestNodesFindTheirWay(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	hosts, _ := rack(t, 2, DirectAuto)
 	one, two := hosts[0], hosts[1]
@@ -132,6 +135,7 @@ func TestNodesFindTheirWay(t *testing.T) {
 // the overlay, as nodes of an earlier version. If the peer always uses the overlay, so does the node. If the peer is
 // off, nothing is decided.
 func TestDirectWhereItIsProved(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	for peer, overlay := range map[Direct]bool{DirectAuto: false, DirectAlways: false, DirectNever: true} {
 		t.Run(string(peer), func(t *testing.T) {

@@ -3,6 +3,8 @@ package network
 import (
 	"strings"
 	"testing"
+
+	"slipway/e2e/need"
 )
 
 const dockerRules = `-P INPUT ACCEPT
@@ -42,6 +44,7 @@ func FuzzFilterTable(f *testing.F) {
 
 // TestDockersPolicyKeepsDroppingOtherTraffic sends real packets through a table like Docker's.
 func TestDockersPolicyKeepsDroppingOtherTraffic(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	hosts, _ := rack(t, 2, DirectNever)
 	h := hosts[0]

@@ -16,6 +16,7 @@ import (
 	"slipway/api"
 	"slipway/e2e/await"
 	"slipway/e2e/hosts"
+	"slipway/e2e/need"
 )
 
 var inKernel = flag.Bool("kernel", false, "fail unless it is the kernel that encrypts")
@@ -80,6 +81,7 @@ func (h *host) readable(f func()) bool {
 // TestEncryptionOnAndOff: connections of processes, of routers and to host ports go through all phases, with their own
 // addresses. Nothing is left afterwards.
 func TestEncryptionOnAndOff(t *testing.T) {
+	need.Time(t)
 	for _, mode := range modes {
 		t.Run(mode.name, func(t *testing.T) {
 			t.Parallel()
@@ -129,6 +131,7 @@ func TestEncryptionOnAndOff(t *testing.T) {
 
 // TestPlainPacketsAreRefused: when all have switched, a node neither takes nor sends a plain packet of a process.
 func TestPlainPacketsAreRefused(t *testing.T) {
+	need.Time(t)
 	for _, mode := range modes {
 		t.Run(mode.name, func(t *testing.T) {
 			t.Parallel()
@@ -177,6 +180,7 @@ func TestPlainPacketsAreRefused(t *testing.T) {
 // TestEncryptionIsRepaired: a connection stays, and stays encrypted, whatever happens to the agent, the rules, the
 // routes, the device and its process.
 func TestEncryptionIsRepaired(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	m := newMesh(t, machines(t, 2, DirectAuto))
 	one, two := m.hosts[0], m.hosts[1]
@@ -209,6 +213,7 @@ func TestEncryptionIsRepaired(t *testing.T) {
 
 // TestKeysComeAndGo: a node makes a new key if its file is gone, and the device forgets a node that was removed.
 func TestKeysComeAndGo(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	m := newMesh(t, machines(t, 2, DirectNever))
 	one, two := m.hosts[0], m.hosts[1]
@@ -252,6 +257,7 @@ func TestBothChooseTheSameThird(t *testing.T) {
 
 // TestNodesBehindNAT: they reach a node with a known address, and each other through that one.
 func TestNodesBehindNAT(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	all := machines(t, 3, DirectAuto)
 	commands(t, all[0].ns, "ip route add default via 10.99.0.1")
@@ -293,6 +299,7 @@ func TestNodesBehindNAT(t *testing.T) {
 
 // TestAPortInUse: a second rack on a machine says which port it lacks. Its traffic goes on, and it works with another.
 func TestAPortInUse(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	m := newMesh(t, machines(t, 2, DirectNever))
 	m.enter(starting, on)

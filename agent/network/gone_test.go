@@ -7,11 +7,14 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"slipway/e2e/need"
 )
 
 // TestNobodyWaitsForAProcessThatHasGone: a connection to the address of a removed process fails soon, from each place
 // that had a connection to it before.
 func TestNobodyWaitsForAProcessThatHasGone(t *testing.T) {
+	need.Time(t)
 	for _, mode := range modes {
 		t.Run(mode.name, func(t *testing.T) {
 			t.Parallel()

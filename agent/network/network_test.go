@@ -362,6 +362,7 @@ func held(t *testing.T) (fds, threads int) {
 // TestNothingLeaks creates and removes networks many times, some of them damaged as after a crash, and compares the
 // machine before and after.
 func TestNothingLeaks(t *testing.T) {
+	need.Time(t)
 	n := open(t, "leaks"+t.TempDir())
 	defer func() {
 		if err := n.Close(t.Context()); err != nil {

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 func TestConfigsThatCannotWork(t *testing.T) {
@@ -97,6 +98,7 @@ var far = Peer{"n200", netip.MustParseAddr("192.0.2.200"), netip.MustParsePrefix
 // TestPeersComeAndGo: after SetPeers, the agent's entries in the kernel are exactly those for these peers, whatever was
 // there before.
 func TestPeersComeAndGo(t *testing.T) {
+	need.Time(t)
 	for _, mode := range modes {
 		t.Run(mode.name, func(t *testing.T) {
 			t.Parallel()
@@ -171,6 +173,7 @@ func TestPeersComeAndGo(t *testing.T) {
 // TestNewAgentInterruptsNothing: traffic continues while a new agent takes over. It knows the previous peers before a
 // server tells it.
 func TestNewAgentInterruptsNothing(t *testing.T) {
+	need.Time(t)
 	for _, mode := range modes {
 		t.Run(mode.name, func(t *testing.T) {
 			t.Parallel()
@@ -372,6 +375,7 @@ func TestAddressesRest(t *testing.T) {
 
 // TestRepairs: a running agent restores the routes, rules and links that a firewall or a link failure removes.
 func TestRepairs(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	hosts, peers := rack(t, 2, DirectAuto)
 	one, two := hosts[0], hosts[1]

@@ -5,9 +5,12 @@ import (
 	"net/netip"
 	"testing"
 	"time"
+
+	"slipway/e2e/need"
 )
 
 func TestBrokenPathsAreFound(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	for _, c := range []struct {
 		direct     Direct

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // modes are the two ways in which nodes can reach each other.
@@ -28,6 +29,7 @@ func serve(t *testing.T, h *host, port int, name string) {
 // TestProcessesOfSeveralNodes: processes reach one another on all nodes at their own addresses. On another node, they
 // reach nothing but processes.
 func TestProcessesOfSeveralNodes(t *testing.T) {
+	need.Time(t)
 	for _, mode := range modes {
 		t.Run(mode.name, func(t *testing.T) {
 			t.Parallel()

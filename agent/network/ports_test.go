@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/ports"
 )
 
@@ -165,6 +166,7 @@ func hostPorts(host, port int) []api.HostPort {
 // TestHostPorts: a host port leads to its process from wherever a client connects, until the port is released. A
 // restart of the agent does not change this.
 func TestHostPorts(t *testing.T) {
+	need.Time(t)
 	n := open(t, "ports"+t.TempDir())
 	defer func() { closeNetwork(t, n) }()
 	const host = 27431

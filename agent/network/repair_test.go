@@ -40,6 +40,7 @@ func countNft(t *testing.T, line string) (runs func() int) {
 // TestRepairsStartFewPrograms checks that Run starts nft when somebody has changed the rules, but not for each process
 // that starts or ends, nor for each route.
 func TestRepairsStartFewPrograms(t *testing.T) {
+	need.Time(t)
 	runs := countNft(t, "")
 	n := open(t, "routes"+t.TempDir())
 	ctx, stop := context.WithCancel(t.Context())

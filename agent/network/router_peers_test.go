@@ -13,6 +13,7 @@ import (
 	"slipway/agent/router/peers"
 	"slipway/api"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 )
 
 // monitor runs the part of a host's router that probes the peers, with a table of some version.
@@ -39,6 +40,7 @@ func (h *host) monitor(version uint64) *peers.Monitor {
 
 // TestRoutersProbeOnEveryKindOfNetwork: n2 has a router, n3 the rules of version 0.4, and n4 answers only echo requests.
 func TestRoutersProbeOnEveryKindOfNetwork(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	for name, direct := range map[string]Direct{"direct": DirectAlways, "overlay": DirectNever, "encrypted": DirectAuto} {
 		t.Run(name, func(t *testing.T) {
@@ -78,6 +80,7 @@ func TestRoutersProbeOnEveryKindOfNetwork(t *testing.T) {
 // A kernel sends one ICMP error a second to each address. If a router used them all up on a closed port, the agent's
 // path tests would get no answer.
 func TestAClosedRouterPortIsRarelyAsked(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	hosts, _ := rack(t, 2, DirectAlways)
 	commands(t, hosts[1].ns, "nft add table ip t ; add chain ip t in { type filter hook prerouting priority -500 ; } ; "+

@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // TestProcessesReachTheRouter: on each node, with their own address, and no other program there.
 func TestProcessesReachTheRouter(t *testing.T) {
+	need.Time(t)
 	for _, direct := range []Direct{DirectNever, DirectAlways} {
 		hosts := machines(t, 2, direct)
 		for _, h := range hosts {

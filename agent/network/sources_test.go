@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // TestSourcesAreTheirOwn: a process can send only with an address from the subnet of its node, except the gateway's. A
 // machine outside the rack cannot send with the address of a process.
 func TestSourcesAreTheirOwn(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	hosts := machines(t, 3, DirectAuto)
 	one, two, stranger := hosts[0], hosts[1], hosts[2]
@@ -130,6 +132,7 @@ func heard(u net.PacketConn, word string) bool {
 // TestTwoRacksOnTheSameNodes: two racks on the same nodes share one UDP port, but their processes do not reach each
 // other.
 func TestTwoRacksOnTheSameNodes(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	hosts, _ := rack(t, 2, DirectNever)
 	var others []*host

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 const tickEvent = "data: tick\n\n"
@@ -120,6 +121,7 @@ func TestAnEventStreamEndsAtTheDrainLimit(t *testing.T) {
 }
 
 func TestOnlyAnEventStreamMayBeIdleLikeAWebSocket(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	for contentType, events := range map[string]bool{"text/event-stream": true, "text/event-streams": false} {
 		g := newRig(t)

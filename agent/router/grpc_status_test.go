@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 // late serves streams with one message, which comes after a while. They never end.
@@ -57,6 +58,7 @@ func watchLate(t *testing.T, after time.Duration, edit func(*api.Route)) (*grpc.
 
 // TestFirstMessageMayBeLate: a stream may be idle before its first message, too.
 func TestFirstMessageMayBeLate(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	_, stream := watchLate(t, 3*time.Second, func(rt *api.Route) { rt.Timeout = 2 * time.Second })
 	if _, err := stream.Recv(); err != nil {

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"slipway/api"
+	"slipway/e2e/need"
 	"slipway/e2e/virtual"
 )
 
@@ -169,6 +170,7 @@ func (s slow) Watch(_ *grpc_health_v1.HealthCheckRequest, stream grpc_health_v1.
 // TestSilentStream: a gRPC stream may be silent for longer than the timeout for an answer. It ends at its own limit
 // for silence, and so does a call without an answer.
 func TestSilentStream(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

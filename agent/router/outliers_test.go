@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/need"
 )
 
 func statusBackend(t *testing.T, status int) string {
@@ -116,6 +117,7 @@ func TestACopyThatFailsCallsIsEjected(t *testing.T) {
 
 // The clients give up long before the route's timeout.
 func TestACopyThatHangsIsEjected(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	g := newRig(t)
 	hung := backend(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })

@@ -57,6 +57,7 @@ func TestProtocolAfterProxyHeader(t *testing.T) {
 
 // TestHAProxyEndsTLS: HAProxy ends TLS and sends the PROXY protocol. It says so in a header or in that protocol.
 func TestHAProxyEndsTLS(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	program := need.Path(t, "haproxy")
 	for mode, edit := range map[string]func(*Config){

@@ -140,6 +140,7 @@ func (f *front) check() {
 
 // TestRecipeForHAProxy runs HAProxy with the documented configuration. Its health checks must succeed.
 func TestRecipeForHAProxy(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	program := need.Path(t, "haproxy")
 	f := newFront(t)

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/coder/websocket"
+
+	"slipway/e2e/need"
 )
 
 // echo is a process that answers every WebSocket message.
@@ -147,6 +149,7 @@ func TestWebSocketReleased(t *testing.T) {
 // TestSilentWebSocket: a WebSocket without messages is closed after its own limit, and the log says why. The timeout
 // for responses does not apply.
 func TestSilentWebSocket(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	var log bytes.Buffer
 	g := newRig(t, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
@@ -177,6 +180,7 @@ func TestSilentWebSocket(t *testing.T) {
 // TestWebSocketThatOnlyListens: a client that sends nothing for longer than the limit still gets all messages of the
 // process.
 func TestWebSocketThatOnlyListens(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	const words = 12
 	g := newRig(t)

@@ -77,6 +77,17 @@ func TestFaults(t *testing.T) {
 	}
 }
 
+// TestASampleOfFaults continues with the faults after those that make ci causes. It is part of the release check.
+func TestASampleOfFaults(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	r := startOnDisks(t, "15", 3, "mem: 192, durable: true, settings: max_connections=30")
+	for seed := 3; seed < 10; seed++ {
+		r.suffer(seed)
+	}
+	r.restoreLatest()
+}
+
 // scene waits until the database is whole.
 func (r *rack) scene(seed int) *scene {
 	s := &scene{rack: r, Rand: rand.New(rand.NewPCG(uint64(seed), 0)), before: r.whole(3)}

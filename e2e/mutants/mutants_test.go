@@ -17,7 +17,7 @@ import (
 
 var only = flag.String("mutant", "", "try only the bugs with these names")
 
-// TestMutants requires that each bug makes a test of make test fail, and that this test passes without the bug.
+// TestMutants requires that each bug makes a test of CI fail, and that this test passes without the bug.
 func TestMutants(t *testing.T) {
 	need.Long(t)
 	root, err := filepath.Abs("../..")
@@ -59,12 +59,13 @@ func TestMutants(t *testing.T) {
 	}
 }
 
-// run runs the test as make test does, with one bug enabled, or with none if bug is 0. It ends at the first failure: a
+// run runs the test as CI does, with one bug enabled, or with none if bug is 0. It ends at the first failure: a
 // rack with a bug may keep the simulator busy for minutes.
 func (f Finder) run(t *testing.T, root, program string, bug int) (out string, failed bool) {
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, program, "-test.short", "-test.v=test2json", "-test.parallel=1", "-test.run=^"+f.Test+"$")
+	cmd := exec.CommandContext(ctx, program, "-test.v=test2json", "-test.parallel=1",
+		"-test.run=^"+strings.ReplaceAll(f.Test, "/", "$/^")+"$")
 	cmd.Dir = filepath.Join(root, f.Package)
 	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%d", bugVariable, bug), need.LongVariable+"=",
 		"RAPID_SEED=1", "RAPID_SHRINKTIME=1ms", "RAPID_NOFAILFILE=true", "TMPDIR="+scratch(t))

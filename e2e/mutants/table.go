@@ -1,6 +1,10 @@
 package mutants
 
-import "fmt"
+import (
+	"fmt"
+
+	"slipway/api"
+)
 
 // Mutant is a bug, and the test that finds it.
 type Mutant struct {
@@ -11,7 +15,7 @@ type Mutant struct {
 	Finder
 }
 
-// Finder is a test of make test that fails because of the bug, with the seeds and sizes that it has there.
+// Finder is a test of make test or make ci that fails because of the bug, with the seeds and sizes that it has there.
 type Finder struct {
 	Package string // relative to the root
 	Test    string
@@ -26,8 +30,10 @@ var promises, nodeDown = scenario("TestPromises"), Finder{"./server/steps/livene
 // rules is the file that says which operations run beside each other, and aRule where it looks one up.
 const rules, aRule = "raftstore/state/operation_rules.go", "return rules[kind]"
 
-// pairs is the test of all rules.
-var pairs = Finder{"./e2e/bubble", "TestEveryPair"}
+// during is the test that begins every operation during one of a kind.
+func during(kind api.OperationKind) Finder {
+	return Finder{"./e2e/bubble", "TestEveryPair/" + string(kind)}
+}
 
 // without returns what replaces aRule, so that a list in the rule of one kind of operation lacks another kind.
 func without(kind, list, other string) string {
@@ -63,17 +69,26 @@ var Mutants = []Mutant{
 		"!ok || s.sh.nodeResults[i].why != candidate", Finder{"./scheduler", "TestTranscripts"}},
 
 	// The rules for operations.
-	{"a restore does not wait for a one-off", rules, aRule, without("OpRestore", "waits", "OpRun"), pairs},
-	{"a restore does not wait for a deployment", rules, aRule, without("OpRestore", "waits", "OpDeployment"), pairs},
-	{"a move does not wait for a timer", rules, aRule, without("OpMove", "waits", "OpTimer"), pairs},
-	{"an upgrade does not wait for tasks", rules, aRule, without("OpUpgrade", "waits", "OpJob"), pairs},
-	{"a revert goes beside a one-off", rules, aRule, without("OpRevert", "refused", "OpRun"), pairs},
+	{"a restore does not wait for a one-off", rules, aRule, without("OpRestore", "waits", "OpRun"),
+		during(api.OpRun)},
+	{"a restore does not wait for a deployment", rules, aRule, without("OpRestore", "waits", "OpDeployment"),
+		during(api.OpDeployment)},
+	{"a move does not wait for a timer", rules, aRule, without("OpMove", "waits", "OpTimer"),
+		during(api.OpTimer)},
+	{"an upgrade does not wait for tasks", rules, aRule, without("OpUpgrade", "waits", "OpJob"),
+		during(api.OpJob)},
+	{"a revert goes beside a one-off", rules, aRule, without("OpRevert", "refused", "OpRun"),
+		during(api.OpRun)},
 	{"a move goes beside a restore", rules, aRule, without("OpMove", "refused", "OpRestore"),
 		Finder{"./e2e/bubble", "TestAMoveIsRefusedDuringARestore"}},
-	{"a deployment does not wait for a restore", rules, aRule, without("OpDeployment", "waits", "OpRestore"), pairs},
-	{"a one-off starts beside a restore", rules, aRule, without("OpRun", "waits", "OpRestore"), pairs},
-	{"a backup does not wait for its database", rules, aRule, without("OpBackup", "waits", "OpRestart"), pairs},
-	{"a copy may not return to a draining node", rules, "v.format >= FormatOperations || kind", "kind", pairs},
+	{"a deployment does not wait for a restore", rules, aRule, without("OpDeployment", "waits", "OpRestore"),
+		during(api.OpRestore)},
+	{"a one-off starts beside a restore", rules, aRule, without("OpRun", "waits", "OpRestore"),
+		during(api.OpRestore)},
+	{"a backup does not wait for its database", rules, aRule, without("OpBackup", "waits", "OpRestart"),
+		during(api.OpPassword)},
+	{"a copy may not return to a draining node", rules, "v.format >= FormatOperations || kind", "kind",
+		during(api.OpDrain)},
 	{"new timers keep a move waiting", rules, aRule, without("OpTimer", "waits", "OpClaim"),
 		Finder{"./e2e/bubble", "TestWhoWaitsSaysForWhat"}},
 

@@ -6,6 +6,8 @@
 //	Rack or Time   make ci      go test
 //	Long           make long    SLIPWAY_LONG=1 go test
 //
+// All tests below e2e are left to make ci, except those in e2e/life and e2e/tidy.
+//
 // A test that asks Size runs in make long too, with the larger size. Long within a subtest leaves only that subtest to
 // make long.
 //

@@ -18,7 +18,7 @@ const (
 	Lacks       = "needs "
 )
 
-// Time leaves a test that takes more than some seconds to make ci.
+// Time leaves a test that takes more than about three seconds to make ci.
 func Time(t testing.TB) {
 	t.Helper()
 	if testing.Short() {
@@ -52,8 +52,8 @@ func Size[T any](usual, larger T) T {
 
 func long() bool { return os.Getenv(LongVariable) != "" }
 
-// Race marks a test in which much happens at once. make ci runs all tests of a package with goroutines under the race
-// detector. If some are marked, it runs only those, and leaves the whole package to make long.
+// Race marks a test in which much happens at once. CI runs all tests of a package with goroutines under the race
+// detector. If some are marked, it runs only those there, and leaves the whole package to make long.
 func Race(testing.TB) {}
 
 // NoRace leaves a test that mostly computes out of the race detector, where it would take minutes. make long runs it

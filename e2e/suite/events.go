@@ -240,7 +240,7 @@ func (r *reader) skip(at place) {
 	case strings.HasPrefix(why, need.Lacks):
 		r.lack(why, at.String())
 		r.lacking[at.pkg] = true
-	case strings.HasPrefix(why, need.LeftToCI) && t.inCI && r.target != inCI:
+	case strings.HasPrefix(why, need.LeftToCI) && t.home == inCI && r.target == inTest:
 	case strings.HasPrefix(why, need.LeftToLong) && t.inLong:
 	case strings.HasPrefix(why, need.LeftToBench) && (t.home == inBench || at != at.top()):
 	case strings.HasPrefix(why, need.NoTest) && t.home == inOther:

@@ -43,8 +43,18 @@ func goTest(j job, all packages, out io.Writer) (tally, error) {
 		return tally{}, err
 	}
 	defer log.Close()
-	if j.target == inCI && len(j.packages) > 1 {
+	if j.target != inTest && len(j.packages) > 1 {
 		compile(j)
+	}
+	if len(j.only) > 0 {
+		dir, err := os.MkdirTemp("", "slipway-suite-")
+		if err != nil {
+			return tally{}, err
+		}
+		defer os.RemoveAll(dir)
+		if j, err = selecting(j, dir); err != nil {
+			return tally{}, err
+		}
 	}
 	j = withCache(j)
 	cmd := j.command(slices.Concat([]string{"test", "-json", "-vet=off"}, j.flags), "-args")
@@ -66,6 +76,25 @@ func goTest(j job, all packages, out io.Writer) (tally, error) {
 		r.failed = append(r.failed, fmt.Sprintf("%s: go test: %v", j.name, err))
 	}
 	return r.tally, nil
+}
+
+// selecting gives each package of a job its own -run flag, by way of files in dir. One flag for all would also select
+// tests of the same name in other packages.
+func selecting(j job, dir string) (job, error) {
+	for _, path := range j.packages {
+		own := slices.DeleteFunc(slices.Clone(j.only), func(t test) bool { return t.pkg != path })
+		folder := filepath.Join(dir, absolute(path))
+		if err := os.MkdirAll(folder, 0o755); err != nil {
+			return j, err
+		}
+		if err := os.WriteFile(filepath.Join(folder, "run"), []byte(pattern(own)), 0o644); err != nil {
+			return j, err
+		}
+	}
+	const script = `run=$(cat "$SLIPWAY_SELECTED$PWD/run") && exec "$0" "-test.run=$run" "$@"`
+	j.flags = append(slices.Clone(j.flags), "-exec=sh -c '"+script+"'")
+	j.env = append(slices.Clone(j.env), "SLIPWAY_SELECTED="+dir)
+	return j, nil
 }
 
 // compile builds what a job needs before its first test starts, because compilers starve beside racks. go test reports

@@ -40,12 +40,18 @@ func runLong(all packages, name, part string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	return runRecorded(jobs, all, name == "", out)
+}
+
+// runRecorded runs jobs, and prints a table of their results. With resume, it leaves out those that have passed on this
+// tree.
+func runRecorded(jobs []job, all packages, resume bool, out io.Writer) error {
 	tree, err := treeHash()
 	if err != nil {
 		return err
 	}
 	for i, j := range jobs {
-		if last := readRecord(j); name == "" && last.Tree == tree && last.Outcome == passed {
+		if last := readRecord(j); resume && last.Tree == tree && last.Outcome == passed {
 			continue
 		}
 		fmt.Fprintf(out, "== %d of %d: %s\n", i+1, len(jobs), j.name)

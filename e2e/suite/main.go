@@ -1,9 +1,10 @@
 // Suite runs the tests of make test, make ci and make long. Which tests those are, it reads from their files: each says
 // what it needs with package need.
 //
-//	suite test               what needs no rack, and the life of one app
-//	suite ci                 short tests on racks, the race detector, a minute of fuzzing
+//	suite test [race]        the quick tests and the life of one app; race adds the race detector where it applies
+//	suite ci                 slow tests, short tests on racks, a minute of fuzzing
 //	suite long [RUN [PART]]  the long tests, or those whose names match, or a part of them such as 3/8
+//	suite long release       the long tests that must pass before a release
 //	suite list               each test with its targets
 //
 // scan.go reads the tests, plan.go makes jobs of them, and gotest.go runs a job. All output of go test is kept in
@@ -40,10 +41,13 @@ func run(args []string, out io.Writer) error {
 	}
 	switch args[0] {
 	case "test":
-		return runJobs(quickJobs(all), all, leftOver(all), out)
+		return runJobs(quickJobs(all, args[1] == "race"), all, leftOver(all), out)
 	case "ci":
 		return runJobs(ciJobs(all, commits()), all, "", out)
 	case "long":
+		if args[1] == "release" {
+			return checkRelease(all, releaseCheck, args[2], out)
+		}
 		return runLong(all, args[1], args[2], out)
 	case "list":
 		for _, t := range all.tests() {

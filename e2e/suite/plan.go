@@ -16,6 +16,7 @@ type job struct {
 	target   target
 	flags    []string // of go test
 	packages []string // in the order in which they start
+	only     []test   // if set, no other tests of these packages run
 	args     []string // of the test program
 	env      []string
 }
@@ -26,14 +27,25 @@ const sameCases = "RAPID_SEED=1"
 // together lets more packages run at once than there are processors, because many tests wait most of the time.
 func together() string { return fmt.Sprint("-p=", runtime.NumCPU()+1) }
 
-// quickJobs are those of make test.
-func quickJobs(all packages) []job {
-	tests := all.having(func(t test) bool { return t.home == inTest })
-	return []job{{
-		name: "quick tests", target: inTest, flags: []string{"-short", together(), "-timeout=30m"},
-		packages: startEarly(packagesOf(tests), "e2e/life"), env: []string{sameCases},
-	}}
+// quickJobs are those of make test. With race, as in CI, they run the same tests, but under the race detector where
+// that applies.
+func quickJobs(all packages, race bool) []job {
+	plain := all.having(func(t test) bool { return t.home == inTest })
+	jobs := []job{{name: "quick tests", packages: packagesOf(plain)}} // -short selects them, so that Go can cache results
+	if race {
+		raced, plain := all.splitByRace(inTest)
+		jobs = []job{named("quick tests", plain), underRace(named("quick tests, race detector", raced))}
+	}
+	for i := range jobs {
+		jobs[i].target = inTest
+		jobs[i].packages = startEarly(jobs[i].packages, "e2e/life")
+		jobs[i].flags = append(jobs[i].flags, "-short", together(), "-timeout=30m")
+		jobs[i].env = append(jobs[i].env, sameCases)
+	}
+	return slices.DeleteFunc(jobs, job.isEmpty)
 }
+
+func (j job) isEmpty() bool { return len(j.packages) == 0 }
 
 // startEarly moves a package with one long test forward in a list. At the end, it would run alone. At the very start,
 // it would compile the programs while go test compiles the same packages.
@@ -48,9 +60,9 @@ func startEarly(paths []string, path string) []string {
 
 // leftOver says what make test leaves to the other targets.
 func leftOver(all packages) string {
-	ci := all.having(func(t test) bool { return t.inCI })
+	ci := all.having(func(t test) bool { return t.home == inCI })
 	long := all.having(func(t test) bool { return t.inLong })
-	return fmt.Sprintf("Left to make ci: %d tests that need a rack or time, the linter, the race detector, fuzzing.\n"+
+	return fmt.Sprintf("Left to make ci: %d tests that need a rack or time, the linter, fuzzing.\n"+
 		"Left to make long: %d tests and benchmarks that take minutes.\n", len(ci), len(long))
 }
 
@@ -60,33 +72,12 @@ const builder = "e2e/programs"
 
 // ciJobs are those of make ci. turn chooses what is fuzzed.
 func ciJobs(all packages, turn int) []job {
-	var whole, marked, onRacks, builds, plain []test
-	for _, p := range all {
-		for _, t := range p.tests {
-			raced := p.racedWhole() && !t.rack
-			switch {
-			case t.home != inTest && t.home != inCI:
-			case t.race:
-				marked = append(marked, t)
-			case raced:
-				whole = append(whole, t)
-			case p.racedWhole():
-				onRacks = append(onRacks, t)
-			}
-			switch {
-			case !t.inCI || raced || t.race:
-			case p.path == builder:
-				builds = append(builds, t)
-			default:
-				plain = append(plain, t)
-			}
-		}
-	}
+	raced, plain := all.splitByRace(inCI)
+	builds := slices.DeleteFunc(slices.Clone(plain), func(t test) bool { return t.pkg != builder })
 	jobs := []job{
-		underRace(job{name: "race detector", flags: []string{"-skip=" + pattern(onRacks)}, packages: packagesOf(whole)}),
-		underRace(named("race detector, marked tests", marked)),
+		underRace(named("slow tests, race detector", raced)),
 		named("programs", builds),
-		named("racks and slow tests", plain),
+		named("racks and slow tests", slices.DeleteFunc(plain, func(t test) bool { return t.pkg == builder })),
 	}
 	for i := range jobs {
 		jobs[i].target = inCI
@@ -98,10 +89,27 @@ func ciJobs(all packages, turn int) []job {
 	for i := range min(atOnce, len(fuzzers)) {
 		jobs = append(jobs, fuzzing(fuzzers[(turn*atOnce+i)%len(fuzzers)], inCI))
 	}
-	return slices.DeleteFunc(jobs, func(j job) bool { return len(j.packages) == 0 })
+	return slices.DeleteFunc(jobs, job.isEmpty)
 }
 
-// racedWhole reports whether make ci runs all tests of a package under the race detector. The tests below cmd, e2e and
+// splitByRace returns the tests of a target that CI runs under the race detector, and the others. The detector does not
+// see into the programs of a real rack.
+func (all packages) splitByRace(in target) (raced, plain []test) {
+	for _, p := range all {
+		for _, t := range p.tests {
+			switch {
+			case t.home != in:
+			case t.race || p.racedWhole() && !t.rack && !t.noRace:
+				raced = append(raced, t)
+			default:
+				plain = append(plain, t)
+			}
+		}
+	}
+	return raced, plain
+}
+
+// racedWhole reports whether CI runs all tests of a package under the race detector. The tests below cmd, e2e and
 // the other folders mostly drive programs, which the detector does not see.
 func (p pkg) racedWhole() bool {
 	top, _, _ := strings.Cut(p.path, "/")
@@ -147,18 +155,23 @@ func longJobs(all packages) (jobs []job) {
 }
 
 func longTest(t test) job {
-	j := named(t.pkg+" "+t.name, []test{t})
-	j.flags = append(j.flags, "-parallel=5", "-artifacts", "-outputdir="+artifacts)
-	j.env = []string{need.LongVariable + "=1"}
+	j := atLength(named(t.pkg+" "+t.name, []test{t}))
 	if t.noRace {
 		return underRace(j)
 	}
 	return j
 }
 
+// atLength lets a job run long tests, and the others at their larger size.
+func atLength(j job) job {
+	j.flags = append(j.flags, "-parallel=5", "-artifacts", "-outputdir="+artifacts)
+	j.env = append(j.env, need.LongVariable+"=1")
+	return j
+}
+
 // named returns a job for certain tests.
 func named(name string, tests []test) job {
-	return job{name: name, flags: []string{"-run=" + pattern(tests)}, packages: packagesOf(tests)}
+	return job{name: name, only: tests, packages: packagesOf(tests)}
 }
 
 // underRace turns the race detector on. It does not watch scrypt, which makes passphrases expensive to try by work on

@@ -26,10 +26,10 @@ const (
 // test is a Test, Fuzz, Example or Benchmark function.
 type test struct {
 	pkg, name string
-	// home is the first target that runs it. The statements of the function itself decide that, not its helpers and
-	// subtests. If one of those asks for more time or a larger size, the test runs again in a later target.
-	home         target
-	inCI, inLong bool
+	// home is the one target that runs it at its usual size. With inLong, make long runs it too: at a larger size, or
+	// with the subtests that need minutes.
+	home   target
+	inLong bool
 	// It says need.Rack, need.Race or need.NoRace.
 	rack, race, noRace bool
 }
@@ -37,14 +37,10 @@ type test struct {
 func (t test) is(kind string) bool { return strings.HasPrefix(t.name, kind) }
 
 func (t test) targets() string {
-	all := []string{string(t.home)}
-	if t.inCI && t.home != inCI {
-		all = append(all, string(inCI))
-	}
 	if t.inLong && t.home != inLong {
-		all = append(all, string(inLong))
+		return string(t.home) + "," + string(inLong)
 	}
-	return strings.Join(all, ",")
+	return string(t.home)
 }
 
 // pkg is a package with tests.
@@ -131,7 +127,7 @@ func readPackage(path string, files map[string]*ast.File) pkg {
 func readTest(path string, f *ast.FuncDecl, reached map[string]bool) test {
 	says := stated(f.Body)
 	t := test{pkg: path, name: f.Name.Name, home: inTest}
-	t.rack, t.race, t.noRace = says["need.Rack"], says["need.Race"], says["need.NoRace"]
+	t.rack, t.race, t.noRace = reached["need.Rack"], says["need.Race"], reached["need.NoRace"]
 	switch {
 	case says["need.Parent"]:
 		t.home = inOther
@@ -142,12 +138,17 @@ func readTest(path string, f *ast.FuncDecl, reached map[string]bool) test {
 	case says["need.Long"] || t.is("Benchmark"):
 		t.home, t.inLong = inLong, true
 		return t
-	case says["need.Rack"] || says["need.Time"]:
+	case reached["need.Rack"] || reached["need.Time"] || isEndToEnd(path):
 		t.home = inCI
 	}
-	t.inCI = reached["need.Rack"] || reached["need.Time"]
 	t.inLong = reached["need.Long"] || reached["need.Size"] || reached["need.NoRace"]
 	return t
+}
+
+// isEndToEnd reports whether make test leaves a whole package to make ci. Even the quick tests below e2e take long to
+// compile and link. The two exceptions are the life of an app, and the rules for the source code.
+func isEndToEnd(path string) bool {
+	return strings.HasPrefix(path, "e2e/") && path != "e2e/life" && path != "e2e/tidy"
 }
 
 // stated returns the names such as need.Rack that a function uses whenever it runs: not in a branch, loop or closure.
@@ -174,7 +175,7 @@ func qualified(n ast.Node) string {
 }
 
 // mentions has the names that each function, method and variable of a package's tests uses. Methods of different types
-// share a name here. At worst, a test then runs in one target more.
+// share a name here. At worst, a test then runs in a later target.
 type mentions map[string][]string
 
 func (m mentions) add(d ast.Decl) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -76,24 +77,40 @@ func TestEachTestHasATarget(t *testing.T) {
 	prints(t, errFailed, "test", "needs a GPU", "Failed: server/x TestLacks\n", "\n3 passed, 1 failed, 0 skipped\n")
 }
 
-// TestCIRunsEachTestOnce: a package with goroutines runs under the race detector, but for its racks.
+// TestCIRunsEachTestOnce: make test and make ci together run each test once, also if two packages use the same name. A
+// package with goroutines runs under the race detector, apart from its racks.
 func TestCIRunsEachTestOnce(t *testing.T) {
-	enter(t, "server/x/x_test.go", ofEachKind)
-	write(t, "e2e/y/y_test.go", "package y\nfunc TestBusy(t *T) { need.Race(t) }\nfunc TestCalm(t *T) {}\nfunc FuzzIt(f *F) {}")
+	enter(t, "server/x/x_test.go", ofEachKind+`
+func TestComputes(t *testing.T) { need.NoRace(t) }
+func TestPartlySlow(t *testing.T) { t.Run("part", func(t *testing.T) { need.Time(t) }) }`)
+	write(t, "e2e/y/y_test.go", "package y\nfunc TestBusy(t *T) { need.Race(t) }\nfunc TestQuick(t *T) {}\nfunc FuzzIt(f *F) {}")
 	all, err := scan(".")
 	if err != nil {
 		t.Fatal(err)
 	}
 	var got []string
-	for _, j := range ciJobs(all, 7) {
-		got = append(got, strings.Join(slices.Concat(j.packages, j.flags[:2]), " "))
+	for _, j := range slices.Concat(quickJobs(all, true), ciJobs(all, 7)) {
+		for _, test := range j.only {
+			got = append(got, fmt.Sprint(j.target, " ", test.pkg, " ", test.name, " ", slices.Contains(j.flags, "-race")))
+		}
 	}
-	want := []string{"server/x -skip=^(TestOnARack)$ -race", "e2e/y -run=^(TestBusy)$ -race",
-		"server/x -run=^(TestOnARack)$ " + together(),
-		"e2e/y -run=^$ -gcflags=slipway/...=-d=libfuzzer -dwarf=false"}
+	want := []string{
+		"test server/x TestComputes false", "test server/x TestQuick true", "test server/x TestLarger true",
+		"test server/x TestPartlyLong true", "test server/x TestLacks true",
+		"ci e2e/y TestBusy true", "ci server/x TestSlow true", "ci server/x TestPartlySlow true",
+		"ci e2e/y TestQuick false", "ci e2e/y FuzzIt false", "ci server/x TestOnARack false",
+	}
 	if !slices.Equal(got, want) {
-		t.Errorf("the jobs are\n%q, not\n%q", got, want)
+		t.Errorf("CI runs\n%s\nnot\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
+}
+
+func TestANameSelectsATestOnlyInItsOwnPackage(t *testing.T) {
+	enter(t, "x/x_test.go", `
+func TestFirst(t *testing.T) { need.Time(t) }
+func TestSecond(t *testing.T) { t.Error("it belongs to make test") }`)
+	write(t, "e2e/y/y_test.go", "package y\nimport \"testing\"\nfunc TestSecond(t *testing.T) {}")
+	prints(t, nil, "ci", "\n2 passed, 0 failed, 0 skipped\n")
 }
 
 func TestWhatIsNoPass(t *testing.T) {

@@ -20,6 +20,7 @@ import (
 
 	"slipway/api"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 )
 
 // TestTCP: connections go to the copy with the fewest, and to another one if it refuses. The end of one direction is
@@ -102,6 +103,7 @@ func TestDrain(t *testing.T) {
 // TestIdle: a connection is closed when both sides are silent for the limit. One that sends in one direction only is
 // not.
 func TestIdle(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	a := tcp(t, "a")
 	g := start(t, api.Balancer{Idle: time.Second})

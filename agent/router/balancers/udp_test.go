@@ -11,6 +11,7 @@ import (
 
 	"slipway/api"
 	"slipway/e2e/await"
+	"slipway/e2e/need"
 )
 
 // TestUDP: a client keeps its copy. Answers come from the address that was asked, whatever the size of the datagram.
@@ -51,6 +52,7 @@ func TestUDP(t *testing.T) {
 // TestUDPDrain: a copy that drains keeps its sessions until the limit. The sessions of one that has stopped go to
 // another copy at once, and so do those of one that does not listen.
 func TestUDPDrain(t *testing.T) {
+	need.Time(t)
 	a, b := udp(t, "a"), udp(t, "b")
 	g := start(t, api.Balancer{Protocol: api.UDP})
 	g.route.Drain = time.Second
@@ -89,6 +91,7 @@ func TestUDPDrain(t *testing.T) {
 // TestUDPLimits: sessions end when they are silent, and the longest silent one ends when there are too many: first of
 // the same client address, then of all.
 func TestUDPLimits(t *testing.T) {
+	need.Time(t)
 	a := udp(t, "a")
 	g := start(t, api.Balancer{Protocol: api.UDP, Idle: time.Second})
 	g.apply(a)
