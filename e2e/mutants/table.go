@@ -86,7 +86,7 @@ var Mutants = []Mutant{
 	{"a one-off starts beside a restore", rules, aRule, without("OpRun", "waits", "OpRestore"),
 		during(api.OpRestore)},
 	{"a backup does not wait for its database", rules, aRule, without("OpBackup", "waits", "OpRestart"),
-		during(api.OpPassword)},
+		during(api.OpRevert)},
 	{"a copy may not return to a draining node", rules, "v.format >= FormatOperations || kind", "kind",
 		during(api.OpDrain)},
 	{"new timers keep a move waiting", rules, aRule, without("OpTimer", "waits", "OpClaim"),
