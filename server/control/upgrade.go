@@ -85,7 +85,8 @@ func planUpgrade(format uint32, servers []api.Server, nodes []api.Node) api.Upgr
 	case len(old) > 0:
 		u.Next = "upgrade the remaining nodes to the version of the servers: " + strings.Join(old, ", ")
 	case u.CanFinish():
-		u.Next = "finish: slipway rack upgrade --finish; until then the servers can go back to the old version"
+		u.Next = fmt.Sprintf("finish: slipway rack upgrade --finish; until then the servers can go back to a version that "+
+			"reads format %d", format)
 	}
 	return u
 }
