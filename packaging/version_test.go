@@ -36,27 +36,27 @@ func commitOn(day string) string {
 	return "GIT_COMMITTER_DATE=" + day + "T12:00:00Z git commit -qa --allow-empty -m change\n"
 }
 
-func setNext(version string) string { return "sed -i 's/^next=.*/next=" + version + "/' version.sh\n" }
+func setNext(version string) string { return "sed -i 's/^next=.*/next=" + version + "/' scripts/version.sh\n" }
 
 // TestVersionsFollowTheHistory: apt accepts each package as an upgrade of the one before.
 func TestVersionsFollowTheHistory(t *testing.T) {
 	need.Time(t)
 	need.Program(t, "git", "dpkg-deb")
 	h := history{t, t.TempDir()}
-	mustRun(t, "cp", "scripts/version.sh", h.dir)
-	const version, clone = "./version.sh", "rm -rf .clone; git clone -q file://$PWD .clone "
+	mustRun(t, "install", "-D", "scripts/version.sh", filepath.Join(h.dir, "scripts/version.sh"))
+	const version, clone = "scripts/version.sh", "rm -rf .clone; git clone -q file://$PWD .clone "
 	steps := []struct{ what, script string }{
 		{"a tree without git", setNext("v0.6.0") + version},
 		{"a clone without tags", "git init -q; git add .\n" + commitOn("2027-01-01") + version},
 		{"the tag of the last release", "git tag v0.5.0\n" + commitOn("2027-01-02") + version},
 		{"a commit in the same second", commitOn("2027-01-02") + version},
 		{"a commit with a wrong clock", commitOn("2020-01-01") + version},
-		{"uncommitted changes", "echo >>version.sh; " + version},
+		{"uncommitted changes", "echo >>scripts/version.sh; " + version},
 		{"a shallow clone", commitOn("2027-01-03") + clone + "--depth 1; cd .clone; " + version},
 		{"a tag that is no release", commitOn("2027-01-04") + "git tag v0.6.0-rc1; " + version},
 		{"the release without its tag", commitOn("2027-01-05") + version},
 		{"the release", "git tag -a -m release v0.6.0; " + version},
-		{"changes to the release", "echo >>version.sh; " + version},
+		{"changes to the release", "echo >>scripts/version.sh; " + version},
 		{"a commit before next is raised", commitOn("2027-01-06") + version},
 		{"the next version without tags", setNext("v0.7.0") + commitOn("2027-01-07") + clone + "--no-tags; cd .clone; " + version},
 		{"the next version with tags", commitOn("2027-01-08") + version},
@@ -76,6 +76,9 @@ func TestVersionsFollowTheHistory(t *testing.T) {
 			t.Errorf("the release has the version %s", packaged)
 		}
 		last = packaged
+	}
+	if got := h.sh("mkdir copy; cp -r scripts copy; copy/" + version); got != "v0.7.0-0" {
+		t.Errorf("a copy inside another repository has the version %s", got)
 	}
 }
 

@@ -6,10 +6,12 @@
 # The time comes before the number of commits, because a shallow clone counts only the commits that it has.
 next=v0.6.0
 
-commits=$(git rev-list --count HEAD 2>/dev/null) || {
+# A copy of the source may be inside another project's repository, whose history says nothing about it.
+cd "$(dirname "$0")/.." || exit
+if [ ! -e .git ] || ! commits=$(git rev-list --count HEAD 2>/dev/null); then
 	echo "$next-0"
 	exit
-}
+fi
 released=$(git tag --merged HEAD | grep -Ex 'v[0-9]+\.[0-9]+\.[0-9]+' | sort -V | tail -n 1)
 if [ -n "$released" ] && [ "$(git describe --tags --match "$released" --dirty)" = "$released" ]; then
 	echo "$released"
