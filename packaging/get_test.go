@@ -12,6 +12,7 @@ import (
 
 // TestTheInstallScript gets a release from a web server, and nothing of one that is damaged.
 func TestTheInstallScript(t *testing.T) {
+	need.Time(t)
 	need.Program(t, "curl")
 	served := t.TempDir() + "/release"
 	web := httptest.NewServer(http.FileServer(http.Dir(served)))

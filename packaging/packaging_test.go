@@ -227,6 +227,7 @@ func (m *machine) has(name string) bool {
 // TestInstall installs, upgrades, removes and purges the package in its own root directory. The operator's
 // configuration stays until the purge, and the data always.
 func TestInstall(t *testing.T) {
+	need.Time(t)
 	need.Program(t, "dpkg-deb")
 	need.Root(t)
 	bin, out := fakeBinaries(t), t.TempDir()

@@ -27,6 +27,7 @@ import (
 	"slipway/api/machine"
 	"slipway/api/pb"
 	"slipway/cmd/slipway/shell"
+	"slipway/e2e/need"
 	"slipway/internal/source"
 )
 
@@ -197,6 +198,7 @@ var rackHad = regexp.MustCompile(`Uploading source\.\.\. OK, the rack had \d+% o
 
 // TestUploadOfChangesIsTheWholeSource: after seeded edits, little is sent, and the rack has exactly the files.
 func TestUploadOfChangesIsTheWholeSource(t *testing.T) {
+	need.Time(t)
 	a, sent := newEditedApp(t), 0
 	conn := a.connect(func(m *pb.UploadSourceRequest) { sent += len(m.GetChunk()) })
 	for i := range 6 {
@@ -211,6 +213,7 @@ func TestUploadOfChangesIsTheWholeSource(t *testing.T) {
 
 // TestUploadOfChangesFallsBack: whatever is wrong with the earlier source, the rack gets the new one.
 func TestUploadOfChangesFallsBack(t *testing.T) {
+	need.Time(t)
 	a := newEditedApp(t)
 	for what, harm := range map[string]func(m *pb.UploadSourceRequest){
 		"an older server ignores the fields": func(m *pb.UploadSourceRequest) { m.Base, m.BaseOffset, m.BaseSize = "", 0, 0 },

@@ -37,6 +37,7 @@ func TestSimTwiceIsTheSame(t *testing.T) {
 }
 
 func TestSimReport(t *testing.T) {
+	need.Time(t)
 	dir := filepath.Join(t.TempDir(), "report")
 	if out, err := simulate(t, "--servers", "1", "--nodes", "2", "--faults", "none", "--report", dir); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"slipway/e2e/need"
 )
 
 // dropped are packages, with all below them, that libraries import for features that Slipway does not use. Each took
@@ -42,6 +44,7 @@ func compiled(t *testing.T, args ...string) (standIns, others []string) {
 
 // TestDroppedModulesStayOut: neither the programs nor the tests compile them again.
 func TestDroppedModulesStayOut(t *testing.T) {
+	need.Time(t)
 	t.Parallel()
 	standIns, others := compiled(t, "-test", "./...")
 	for _, path := range others {

@@ -23,6 +23,7 @@ func testGroup(name string) freezer {
 
 // TestNobodyStaysFrozen: the program that has frozen a cgroup is killed, or hangs.
 func TestNobodyStaysFrozen(t *testing.T) {
+	need.Time(t)
 	if name := os.Getenv(freezeVariable); name != "" {
 		limit, _ := time.ParseDuration(os.Getenv(freezeVariable + "_FOR"))
 		thaw, err := testGroup(name).hold(t.Context(), limit)
