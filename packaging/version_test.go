@@ -36,7 +36,9 @@ func commitOn(day string) string {
 	return "GIT_COMMITTER_DATE=" + day + "T12:00:00Z git commit -qa --allow-empty -m change\n"
 }
 
-func setNext(version string) string { return "sed -i 's/^next=.*/next=" + version + "/' scripts/version.sh\n" }
+func setNext(version string) string {
+	return "sed -i 's/^next=.*/next=" + version + "/' scripts/version.sh\n"
+}
 
 // TestVersionsFollowTheHistory: apt accepts each package as an upgrade of the one before.
 func TestVersionsFollowTheHistory(t *testing.T) {
