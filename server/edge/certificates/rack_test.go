@@ -42,8 +42,6 @@ type rack struct {
 	onlyCA, noHairpin atomic.Bool
 	// patience is for tests in which something does not answer. Others wait as long as a rack does, for a busy machine.
 	patience time.Duration
-
-	mu sync.Mutex
 }
 
 func newRack(t *testing.T) *rack {
