@@ -18,6 +18,7 @@ import (
 type loss struct {
 	at       int32
 	after    bool
+	only     string // if set, orders for other names are not counted
 	resign   context.CancelFunc
 	requests atomic.Int32
 	path     atomic.Value // of that request
@@ -38,7 +39,7 @@ func (l *loss) before(next http.Handler) http.Handler {
 		}
 		answer := httptest.NewRecorder()
 		next.ServeHTTP(answer, req)
-		if answer.Code == http.StatusCreated && req.URL.Path == "/order-plz" {
+		if answer.Code == http.StatusCreated && req.URL.Path == "/order-plz" && strings.Contains(answer.Body.String(), l.only) {
 			l.orders.Add(1)
 			if now {
 				l.unknown.Add(1)

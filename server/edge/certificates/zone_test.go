@@ -58,7 +58,7 @@ func TestLateRecord(t *testing.T) {
 	t.Parallel()
 	r, dir, slow := newRack(t), t.TempDir(), t.TempDir()
 	r.patience = 2 * time.Second
-	count := &loss{}
+	count := &loss{only: `"*.shop.test"`} // with a provider, the rack also orders the app's own addresses
 	r.dns.Zone("shop.test", "127.0.0.1", dir)
 	r.startCA(acmetest.Config{Before: count.before})
 	r.deploy("shop", "*.shop.test")
