@@ -101,9 +101,9 @@ func TestDeb(t *testing.T) {
 	need.Program(t, "make")
 	out := t.TempDir()
 	mustRun(t, "make", "--no-print-directory", "deb", "VERSION=v9.8.7-test", "OUT="+out)
-	path := filepath.Join(out, "slipway_9.8.7+test_"+strings.TrimSpace(mustRun(t, "dpkg", "--print-architecture"))+".deb")
+	path := filepath.Join(out, "slipway_9.8.7~test_"+strings.TrimSpace(mustRun(t, "dpkg", "--print-architecture"))+".deb")
 	info := mustRun(t, "dpkg-deb", "-I", path)
-	for _, part := range []string{"Package: slipway\n", "Version: 9.8.7+test\n", "containerd (>= 1.6)", "nftables", " postinst", " prerm", " postrm"} {
+	for _, part := range []string{"Package: slipway\n", "Version: 9.8.7~test\n", "containerd (>= 1.6)", "nftables", " postinst", " prerm", " postrm"} {
 		if !strings.Contains(info, part) {
 			t.Errorf("the package does not say %q:\n%s", part, info)
 		}
@@ -142,7 +142,7 @@ func manPages(t *testing.T, root string) {
 	need.Program(t, "lexgrog")
 	t.Setenv("MANWIDTH", "120")
 	for name, parts := range map[string][]string{
-		"slipway":  {"slipway(1)", "Slipway 9.8.7+test", "slipway resources restore RESOURCE [BACKUP]", "--no-backup"},
+		"slipway":  {"slipway(1)", "Slipway 9.8.7~test", "slipway resources restore RESOURCE [BACKUP]", "--no-backup"},
 		"slipwayd": {"slipwayd(8)", "--standard-http", "<app>.<domain>"},
 	} {
 		dir := filepath.Join(root, "usr/share/man")
