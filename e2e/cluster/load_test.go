@@ -140,9 +140,23 @@ func (l *load) since() (failed []failure, count int, slowest string) {
 	return failed, count, slowest
 }
 
+// awaitRequest waits until a request has ended since the last check. A step can be shorter than the clients' pause.
+func (l *load) awaitRequest() {
+	for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline); {
+		l.mu.Lock()
+		count := l.count
+		l.mu.Unlock()
+		if count > 0 {
+			return
+		}
+		time.Sleep(10 * time.Millisecond) // polls until the deadline
+	}
+}
+
 // unharmed fails the test if requests failed, but for those by the routers that may have lost some until now.
 func (l *load) unharmed(what string, but ...string) {
 	l.t.Helper()
+	l.awaitRequest()
 	failed, count, slowest := l.since()
 	for _, router := range but {
 		l.excused[router] = time.Now()
