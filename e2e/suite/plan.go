@@ -174,10 +174,20 @@ func named(name string, tests []test) job {
 	return job{name: name, only: tests, packages: packagesOf(tests)}
 }
 
+// largeLibraries take long to compile, and tests spend little time in them.
+var largeLibraries = []string{
+	"github.com/aws", "github.com/chromedp", "github.com/containerd", "github.com/minio", "github.com/moby",
+	"github.com/prometheus", "go.opentelemetry.io",
+}
+
 // underRace turns the race detector on. It does not watch scrypt, which makes passphrases expensive to try by work on
-// memory that nobody shares. Nor does it sleep for a second at the end of each package.
+// memory that nobody shares. Nor does it sleep for a second at the end of each package. Large libraries are
+// watched, but not optimized.
 func underRace(j job) job {
 	j.flags = append(j.flags, "-race", "-gcflags=golang.org/x/crypto/scrypt=-race=false")
+	for _, library := range largeLibraries {
+		j.flags = append(j.flags, "-gcflags="+library+"/...=-N -l -dwarf=false")
+	}
 	j.env = append(j.env, "CGO_ENABLED=1", "GORACE=atexit_sleep_ms=0")
 	return j
 }
