@@ -95,7 +95,7 @@ func boot(t *testing.T, all ...machine) {
 func connect(t *testing.T, all ...*machine) {
 	port := ports.For(t, 1)[0]
 	for i, m := range all {
-		m.env = append(m.env, "VM_CPUS=1", fmt.Sprint("VM_CABLE=", port, ":", 1+i))
+		m.env = append(m.env, fmt.Sprint("VM_CABLE=", port, ":", 1+i))
 	}
 }
 
