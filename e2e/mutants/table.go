@@ -88,7 +88,7 @@ var Mutants = []Mutant{
 	{"a backup does not wait for its database", rules, aRule, without("OpBackup", "waits", "OpRestart"),
 		during(api.OpRevert)},
 	{"a copy may not return to a draining node", rules, "v.format >= FormatOperations || kind", "kind",
-		during(api.OpDrain)},
+		Finder{"./server", "TestStories/volume_no_successor.txt"}},
 	{"new timers keep a move waiting", rules, aRule, without("OpTimer", "waits", "OpClaim"),
 		Finder{"./e2e/bubble", "TestWhoWaitsSaysForWhat"}},
 
