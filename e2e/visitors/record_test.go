@@ -100,7 +100,7 @@ type record struct {
 	repeats                int         // how often the fault came back
 	thaws                  []time.Time // when paused machines continued
 	failedOver             bool        // the database has its primary on another machine at the end
-	lostPeers              bool        // a node reached the servers, but no other node
+	lostPeers              bool        // a node reached no other node, and the load balancer reached it
 
 	visits, control []visit
 	direct          []visit // sent to a router, past the load balancer
