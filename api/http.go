@@ -34,6 +34,8 @@ type HTTP struct {
 	// Concurrency is how many requests for each copy a router lets wait for their responses at once. With 0, routers
 	// find a limit when the service is overloaded. ConcurrencyOff means no limit.
 	Concurrency int `json:"concurrency,omitzero" since:"14"`
+	// NoRoutes keeps routers from recording the paths of requests.
+	NoRoutes bool `json:"no_routes,omitzero" since:"15"`
 }
 
 // ConcurrencyOff is the value of HTTP.Concurrency that turns load shedding off.

@@ -67,6 +67,7 @@ type Route struct {
 	// WebSocketTimeout is that of the service.
 	WebSocketTimeout time.Duration `json:"websocket_timeout,omitempty" since:"4"`
 	Whitelist        []string      `json:"whitelist,omitempty"`
+	Denylist         []string      `json:"denylist,omitzero" since:"15"`
 	// Certificate is the ID of the certificate for the hosts; "" lets the router choose.
 	Certificate string   `json:"certificate,omitempty" since:"6"`
 	Targets     []Target `json:"targets,omitempty"`
@@ -94,8 +95,8 @@ func (r *Route) SameSettings(o *Route) bool {
 		r.Certificate == o.Certificate && r.CountRequests == o.CountRequests && r.Wakes == o.Wakes && r.Bucket == o.Bucket &&
 		slices.Equal(r.Hosts, o.Hosts) && slices.Equal(r.Redirects, o.Redirects) &&
 		slices.Equal(r.Paths, o.Paths) && r.Main == o.Main && reflect.DeepEqual(r.Verifier, o.Verifier) &&
-		slices.Equal(r.Whitelist, o.Whitelist) && slices.Equal(r.Draining, o.Draining) &&
-		reflect.DeepEqual(r.HTTP, o.HTTP) && r.Canary.same(o.Canary) &&
+		slices.Equal(r.Whitelist, o.Whitelist) && slices.Equal(r.Denylist, o.Denylist) &&
+		slices.Equal(r.Draining, o.Draining) && reflect.DeepEqual(r.HTTP, o.HTTP) && r.Canary.same(o.Canary) &&
 		slices.EqualFunc(r.Balancers, o.Balancers, func(a, b RouteBalancer) bool {
 			return a.Same(&b.Balancer) && maps.Equal(a.Ports, b.Ports)
 		})

@@ -49,6 +49,8 @@ type ServiceSpec struct {
 	// Redirect redirects plain HTTP to HTTPS.
 	Redirect  bool     `json:"redirect"`
 	Whitelist []string `json:"whitelist,omitempty"` // CIDRs; empty allows all
+	// Denylist has the networks whose clients are refused, even if Whitelist allows them.
+	Denylist []string `json:"denylist,omitzero" since:"15"`
 	// Certificate is the ID of the imported certificate for the domains; "" lets the routers choose. CertificateLife is
 	// how long those that the rack requests should be valid; 0 leaves it to their CA.
 	Certificate     string        `json:"certificate,omitempty" since:"6"`
