@@ -179,7 +179,7 @@ func (g *grpcCall) answered(resp *http.Response) error {
 	g.updateIdle(func() { g.replied = true })
 	resp.Body = &watchedBody{resp.Body, g, toClient}
 	g.head = time.Since(g.begun)
-	g.endTurn(resp.StatusCode)
+	g.endTurn(true)
 	g.setCookies(resp.Header)
 	return nil
 }

@@ -30,7 +30,8 @@ func (f *proxyRequest) awaitTurn(host string) bool {
 	}
 	f.turn.gate = f.route.Overload
 	now := time.Now()
-	wait := f.turn.gate.Enter(&f.turn.ticket, f.pattern, now)
+	f.turn.ticket.Pattern, f.turn.ticket.Client = f.pattern, f.client.Addr
+	wait := f.turn.gate.Enter(&f.turn.ticket, now)
 	if wait == nil {
 		f.turn.passed = now.Sub(f.begun)
 		return true
@@ -69,20 +70,12 @@ func (f *proxyRequest) refuseOverloaded() {
 	f.router.failures.note(f.route.Key, f.status, errOverloaded)
 }
 
-// endTurn makes room for the next request, as soon as the status of this one is known. Later calls do nothing.
-func (f *proxyRequest) endTurn(status int) {
+// endTurn makes room for the next request, as soon as the app has answered this one or never will. Later calls do
+// nothing.
+func (f *proxyRequest) endTurn(answered bool) {
 	if f.turn.gate == nil {
 		return
 	}
-	outcome := overload.Inconclusive
-	switch {
-	case status == statusClientGone, status == http.StatusGatewayTimeout:
-		outcome = overload.Abandoned
-	case status/100 == 2:
-		outcome = overload.Answered
-	case status/100 == 3 && !safe(f.r): // how a form is answered
-		outcome = overload.Answered
-	}
-	f.turn.gate.Leave(&f.turn.ticket, outcome, f.timeAt(f.head))
+	f.turn.gate.Leave(&f.turn.ticket, !answered, f.timeAt(f.head))
 	f.turn.gate = nil
 }

@@ -144,15 +144,16 @@ func capacityOf(t *testing.T, app string) float64 {
 	return float64(c.statuses[http.StatusOK]) / time.Since(began).Seconds()
 }
 
-// overloadPhase is the length of the beginning of an overload, and of the time after it.
-const overloadPhase = 30 * time.Second
+// An overload is judged after overloadOnset, for overloadRest. Its clients wait for overloadPatience.
+const overloadOnset, overloadRest, overloadPatience = 45 * time.Second, 30 * time.Second, 10 * time.Second
 
-// overloadAt sends half of an app's capacity and then twice its capacity. It returns the statuses in both phases.
+// overloadAt sends half of an app's capacity and then twice its capacity. It returns the statuses of the requests that
+// were sent in the onset, and of those after it.
 func overloadAt(t *testing.T, addr string, capacity float64, patience time.Duration) (first, then map[int]int) {
 	newCrowd(t, addr, patience).arrive(capacity/2, 6*time.Second)
 	beginning, rest := newCrowd(t, addr, patience), newCrowd(t, addr, patience)
-	beginning.arrive(2*capacity, overloadPhase)
-	rest.arrive(2*capacity, overloadPhase)
+	beginning.arrive(2*capacity, overloadOnset)
+	rest.arrive(2*capacity, overloadRest)
 	beginning.Wait()
 	rest.Wait()
 	return beginning.statuses, rest.statuses
@@ -169,13 +170,13 @@ func TestRealServersUnderOverload(t *testing.T) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	for _, server := range realServers {
-		for _, patience := range []time.Duration{3 * time.Second, time.Minute} {
+		for _, patience := range []time.Duration{3 * time.Second, overloadPatience} {
 			sideBySide(t, &all, fmt.Sprint(server.command[0], " ", patience), func(t *testing.T) {
 				app := serveWith(t, server.command...)
 				capacity, addr := capacityOf(t, app), behindRouter(t, app)
 				first, then := overloadAt(t, addr, capacity, patience)
 				t.Logf("capacity %.0f a second; statuses at first %v, then %v", capacity, first, then)
-				if ok, shed := then[200], then[503]; ok < shed/2 || shed < ok/2 || then[0] > ok/50 {
+				if ok, shed := then[200], then[503]; ok < shed/2 || shed < ok/2 || then[0] > ok/10 {
 					t.Error("about half of the requests should be answered, and the others refused")
 				}
 				after := newCrowd(t, addr, patience)
@@ -224,7 +225,7 @@ func TestRealServersWithMixedTraffic(t *testing.T) {
 	}
 }
 
-// TestBenchOverload measures the answers within three seconds at twice an app's capacity.
+// TestBenchOverload measures the answers that come in time at twice an app's capacity.
 func TestBenchOverload(t *testing.T) {
 	rows := bench.To(t, "SLIPWAY_BENCH_OVERLOAD")
 	need.Program(t, "gunicorn", "node", "haproxy")
@@ -236,14 +237,14 @@ func TestBenchOverload(t *testing.T) {
 			addr := behind(t, app)
 			both.Go(func() {
 				capacity := capacityOf(t, app)
-				a, b := overloadAt(t, addr, capacity, 3*time.Second)
-				most := capacity * overloadPhase.Seconds()
-				first[i], then[i] = float64(a[200])/most, float64(b[200])/most
+				a, b := overloadAt(t, addr, capacity, overloadPatience)
+				first[i] = float64(a[200]) / (capacity * overloadOnset.Seconds())
+				then[i] = float64(b[200]) / (capacity * overloadRest.Seconds())
 			})
 		}
 		both.Wait()
 		name, peer := "overload_"+server.command[0], "HAProxy with maxconn 8"
-		rows.Add(name, then[0], "share", peer, then[1], "answers within 3 s at 200 % load over the capacity, after 30 s")
-		rows.Add(name+"_onset", first[0], "share", peer, first[1], "the same in the first 30 s")
+		rows.Add(name, then[0], "share", peer, then[1], "answers within 10 s at 200 % load over the capacity, after 45 s")
+		rows.Add(name+"_onset", first[0], "share", peer, first[1], "the same in the first 45 s")
 	}
 }

@@ -112,7 +112,7 @@ func (f *proxyRequest) serve(host string) {
 		f.refuseWithoutTarget()
 		return
 	}
-	defer func() { f.endTurn(f.status) }()
+	defer f.endTurn(false)
 	if f.route.Scheme == api.SchemeGRPC {
 		f.serveGRPC(host)
 		return

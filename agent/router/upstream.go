@@ -265,7 +265,7 @@ func (x *exchange) forwardInterim(h http1.Response) {
 // writeHead sends the client the status and headers of the response.
 func (x *exchange) writeHead(h http1.Response, up *upload) {
 	x.head = time.Since(x.begun)
-	x.endTurn(h.Status)
+	x.endTurn(true)
 	header := x.w.Header()
 	if w, ok := x.w.(*http1.ResponseWriter); ok && len(header) == 0 && x.cookies == nil {
 		x.status, x.wroteHeader = h.Status, true

@@ -1,17 +1,18 @@
 // Package overload keeps the copies of a service working at their capacity when they get more requests than they can
 // answer, and refuses the excess.
 //
-// A slow answer proves nothing: the request may be a long poll, or wait for another server. So a limiter refuses
-// requests only when two things are known.
+// A slow answer proves nothing: the request may be a long poll, or wait for another server, and a queue may soon be
+// worked off. So a limiter does nothing until clients give up on most requests for a route (harm.go). Then an episode
+// begins (episode.go):
 //
-//  1. A queue is growing (detect.go). For longer than a burst, even the quickest answers of some routes have kept
-//     getting slower, while more and more requests were open.
-//  2. The requests are the cause. A trial decides that (adjust.go): the limiter holds new requests for these routes,
-//     and lets only a few through at a time. If these are answered no sooner, the app is merely slow, and all go on.
-//     If traffic has clearly risen and the app is far behind, the limiter refuses requests during the trial too.
+//  1. The limiter holds new requests for the failing routes, and sends only an occasional probe. This lets the app work
+//     off the requests whose clients have left.
+//  2. When a probe is answered, the limiter measures how long a request takes without a queue.
+//  3. It then keeps raising the limit, and halves it whenever the latency passes a target. All routers see the same
+//     latency, so they share a service without talking to each other.
 //
-// The limit then follows the queueing delay in the app, which is how much slower its quickest answers are than they
-// once were (compare CoDel, RFC 8289). All routers see the same delay, so they share a service without talking.
+// Requests are refused only after lower limits have repeatedly shortened the latency. If they do not, the app is merely
+// slow, and the episode ends.
 //
 // A limiter reads no clock and starts no goroutine, so tests run it against simulated apps. Gate is the loop around it.
 package overload

@@ -36,12 +36,12 @@ func (g *Gate) Configure(fixed int, holdMax time.Duration) {
 	g.limiter.configure(fixed, holdMax, g.clock(time.Now()))
 }
 
-// Enter announces a request for a route pattern. It returns nil if the request may be sent now. Otherwise the caller
-// must call wait, which reports whether it may be sent then. In every case, the caller must call Leave.
-func (g *Gate) Enter(t *Ticket, pattern string, at time.Time) (wait func(context.Context) bool) {
+// Enter announces a request. It returns nil if the request may be sent now. Otherwise the caller must call wait, which
+// reports whether it may be sent then. In every case, the caller must call Leave.
+func (g *Gate) Enter(t *Ticket, at time.Time) (wait func(context.Context) bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.limiter.arrive(t, pattern, g.clock(at))
+	g.limiter.arrive(t, g.clock(at))
 	if t.state == sent {
 		return nil
 	}
@@ -61,11 +61,12 @@ func (g *Gate) Enter(t *Ticket, pattern string, at time.Time) (wait func(context
 	}
 }
 
-// Leave records that the response to a request has begun, or that none will.
-func (g *Gate) Leave(t *Ticket, o Outcome, at time.Time) {
+// Leave records that the response to a request has begun, or that none will. abandoned means that the client or the
+// router has stopped waiting.
+func (g *Gate) Leave(t *Ticket, abandoned bool, at time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.limiter.end(t, o, g.clock(at))
+	g.limiter.end(t, abandoned, g.clock(at))
 }
 
 func (g *Gate) advance() {

@@ -17,10 +17,10 @@ var (
 )
 
 // Overloads begin at onset. They are judged from settled to over.
-const onset, settled, over = 40 * sec, 100 * sec, 280 * sec
+const onset, settled, over = 40 * sec, 130 * sec, 280 * sec
 
 func poll(eventEvery time.Duration) page {
-	return page{name: "poll", async: true, work: func(w *world) time.Duration {
+	return page{name: "poll", async: true, patience: about(time.Minute), work: func(w *world) time.Duration {
 		return min(25*sec, exponential(eventEvery)(w))
 	}}
 }
@@ -39,7 +39,7 @@ func changing(p page, at, to time.Duration) page {
 
 // surge sends a multiple of the app's capacity from onset until over, and half of its capacity before and after.
 func (w *world) surge(p page, capacity, load float64) {
-	w.traffic(p, capacity/2, 0, over+60*sec)
+	w.traffic(p, capacity/2, 0, over+3*time.Minute)
 	w.traffic(p, capacity*(load-0.5), onset, over)
 }
 
@@ -84,6 +84,14 @@ var overloads = map[string]struct {
 		w.patience = 2 * sec
 		w.surge(usual, 40, 2)
 	}},
+	"an event loop": {40, 3 * sec, func(w *world) {
+		w.loop = &eventLoop{idle: map[*limiter]int{}}
+		w.surge(usual, 40, 2)
+	}},
+	"an event loop with impatient clients": {40, 3 * sec, func(w *world) {
+		w.loop, w.patience = &eventLoop{idle: map[*limiter]int{}}, 3*sec
+		w.surge(usual, 40, 2)
+	}},
 	"beside static files and long polls": {40, 2 * sec, func(w *world) {
 		w.surge(usual, 40, 2)
 		w.traffic(static, 50, 0, over)
@@ -107,20 +115,22 @@ var overloads = map[string]struct {
 func TestAnOverloadedAppWorksAtItsCapacity(t *testing.T) {
 	for name, c := range overloads {
 		eachWorld(t, name, c.story, func(w *world) string {
-			from, slack := settled, time.Duration(1)
-			if len(w.routers) > 1 { // they need longer to agree, and leave a longer queue
-				from, slack = over-time.Minute, 2
-			}
-			got := w.tally("page", from, over)
-			share := float64(got.ok) / (c.capacity * (over - from).Seconds())
-			if share < 0.92 || got.answer > slack*c.within || got.refusal > slack*sec || got.lost > got.ok/100 {
-				return fmt.Sprintf("%.2f of the capacity: %s; in the last minute: %s", share, got, w.tally("page", over-60*sec, over))
+			got := w.tally("page", settled, over)
+			share := float64(got.ok) / (c.capacity * (over - settled).Seconds())
+			last := w.tally("page", over-time.Minute, over)
+			prompt := share >= 0.92 && got.answer <= c.within && last.refusal <= c.within/2 && last.lost <= last.ok/5
+			// Several routers may leave a longer queue, and hold requests instead of refusing them.
+			if share < 0.75 || len(w.routers) == 1 && !prompt {
+				return fmt.Sprintf("%.2f of the capacity: %s; in the last minute: %s", share, got, last)
 			}
 			if all, pages := w.tally("", 0, over), w.tally("page", 0, over); all.shed != pages.shed {
 				return fmt.Sprintf("%d requests that need no worker were refused", all.shed-pages.shed)
 			}
-			if after := w.tally("", over+20*sec+slack*c.within, time.Hour); after.shed+after.lost > 0 {
+			if after := w.tally("", over+20*sec+c.within, time.Hour); len(w.routers) == 1 && after.shed+after.lost > 0 {
 				return "after the overload: " + after.String()
+			}
+			if after := w.tally("", over+2*time.Minute, time.Hour); after.shed+after.lost > 0 {
+				return "long after the overload: " + after.String()
 			}
 			return ""
 		})
@@ -167,8 +177,12 @@ var copes = map[string]func(*world){
 
 func TestAnAppThatCopesLosesNothing(t *testing.T) {
 	for name, story := range copes {
-		eachWorld(t, name, story, func(w *world) string {
-			if got := w.tally("", 0, time.Hour); got.shed+got.lost > 0 {
+		patient := func(w *world) {
+			w.patience = time.Minute
+			story(w)
+		}
+		eachWorld(t, name, patient, func(w *world) string {
+			if got := w.tally("", 0, time.Hour); got.shed+got.lost+got.held > 0 {
 				return got.String()
 			}
 			return ""
@@ -197,4 +211,45 @@ func TestTheNumberOfKindsIsBounded(t *testing.T) {
 	if n := len(w.routers[0].kinds); n > kindsMax+1 {
 		t.Errorf("%d kinds", n)
 	}
+}
+
+func TestAProviderThatRecoversInPartIsNotLimited(t *testing.T) {
+	eachWorld(t, "provider", func(w *world) {
+		w.patience = 30 * sec
+		w.traffic(page{async: true, work: w.slowdown(200*ms, 5*sec, 2*sec)}, 10, 0, 30*time.Minute)
+	}, func(w *world) string {
+		if got := w.tally("", 0, time.Hour); got.shed+got.held > 0 {
+			return got.String()
+		}
+		return ""
+	})
+}
+
+// The overload is real at first. Then the app gets enough workers for any load, but its provider becomes slow.
+func TestSheddingEndsWhenItNoLongerHelps(t *testing.T) {
+	for _, provider := range []time.Duration{300 * ms, 2 * sec, 5 * sec, 8 * sec} {
+		eachWorld(t, provider.String(), func(w *world) {
+			w.traffic(changing(usual, settled, provider), 20, 0, 10*time.Minute)
+			w.traffic(changing(usual, settled, provider), 60, onset, 10*time.Minute)
+			w.after(settled, func() { w.workers = 1e6 })
+		}, func(w *world) string {
+			before, after := w.tally("", onset, settled), w.tally("", settled+5*time.Minute, time.Hour)
+			if before.held == 0 || after.shed+after.lost > 0 {
+				return fmt.Sprintf("during the overload: %s; in the end: %s", before, after)
+			}
+			return ""
+		})
+	}
+}
+
+func TestOneClientThatOverloadsTheAppIsLimitedAlone(t *testing.T) {
+	eachWorld(t, "scraper", func(w *world) {
+		w.traffic(usual, 5, 0, over)
+		w.traffic(page{name: "other", route: "page", client: "scraper", work: usual.work}, 75, onset, over)
+	}, func(w *world) string {
+		if got := w.tally("page", settled, over); got.shed+got.lost > 0 {
+			return got.String()
+		}
+		return ""
+	})
 }

@@ -1,10 +1,12 @@
 package overload
 
 import (
+	"cmp"
 	"container/heap"
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"time"
 )
 
@@ -16,20 +18,25 @@ type world struct {
 	*rand.Rand
 	now      time.Duration
 	events   events
-	routers  []*limiter
+	routers  []*limiter // nil stands for a router with "concurrency: off"
 	patience time.Duration
 	workers  int
 	busy     int
 	queue    []func()
 	visits   []*visit
+	loop     *eventLoop // replaces the workers
 }
 
 // page is a kind of request. One that is async needs no worker.
 type page struct {
 	name   string
-	routes int // more than 0 for as many different patterns
+	route  string // "" for its name
+	routes int    // more than 0 for as many different patterns
 	work   func(*world) time.Duration
 	async  bool
+	client string // "" for a different one each time
+	// patience replaces that of the world.
+	patience func(*world) time.Duration
 }
 
 type visit struct {
@@ -56,10 +63,10 @@ func (e *events) Pop() any {
 }
 
 func newWorld(seed uint64, routers int) *world {
-	w := &world{Rand: rand.New(rand.NewPCG(seed, 0)), workers: 4, patience: 60 * sec}
+	w := &world{Rand: rand.New(rand.NewPCG(seed, 0)), workers: 4, patience: 10 * sec}
 	for range routers {
 		l := newLimiter()
-		l.configure(0, 60*sec, -time.Duration(w.Int64N(int64(periodMin))))
+		l.configure(0, 60*sec, -time.Duration(w.Int64N(int64(judgeEvery))))
 		w.routers = append(w.routers, l)
 	}
 	return w
@@ -73,7 +80,7 @@ func (w *world) run() {
 			w.now = next
 			next += tick
 			for _, l := range w.routers {
-				if l.queue.Len() > 0 {
+				if l != nil && l.queue.Len() > 0 {
 					l.advance(w.now)
 				}
 			}
@@ -116,41 +123,57 @@ func (w *world) clients(p page, count int, within, until time.Duration) {
 	}
 }
 
+// request draws all its random numbers at once, so that a day has the same requests with and without limiters.
 func (w *world) request(p page, then func()) {
 	l := w.routers[w.IntN(len(w.routers))]
 	v := &visit{page: p.name, began: w.now}
 	w.visits = append(w.visits, v)
-	t := &Ticket{}
-	end := func(o Outcome) {
+	t := &Ticket{Pattern: cmp.Or(p.route, p.name) + strconv.Itoa(w.IntN(max(1, p.routes))), Client: p.client}
+	if t.Client == "" {
+		t.Client = strconv.Itoa(len(w.visits))
+	}
+	luck, patience := w.Uint64(), w.patience
+	if p.patience != nil {
+		patience = p.patience(w)
+	}
+	end := func(ok bool) {
 		if !v.ended {
-			v.ended, v.ok, v.shed = true, o == Answered, t.state == refused
+			v.ended, v.ok, v.shed = true, ok, t.state == refused
 			v.took = w.now - v.began
-			l.end(t, o, w.now)
+			if l != nil {
+				l.end(t, !ok, w.now)
+			}
 			w.after(ms, then)
 		}
 	}
 	proceed := func() {
 		v.held = w.now - v.began
-		if t.state == sent {
-			w.serve(p, func() { end(Answered) })
+		if t.state == refused {
+			end(false)
+		} else if w.loop != nil {
+			w.loop.serve(w, l, v, func() { end(true) })
 		} else {
-			end(Inconclusive)
+			w.serve(p, luck, func() { end(true) })
 		}
 	}
 	t.decided = func() { w.after(0, proceed) }
-	w.after(w.patience, func() { end(Abandoned) })
-	if l.arrive(t, fmt.Sprint(p.name, w.IntN(max(1, p.routes))), w.now); t.state == sent {
+	w.after(patience, func() { end(false) })
+	if l != nil {
+		l.arrive(t, w.now)
+	}
+	if t.state != held {
 		proceed()
 	}
 }
 
-func (w *world) serve(p page, answer func()) {
+func (w *world) serve(p page, luck uint64, answer func()) {
+	work := func() time.Duration { return p.work(&world{Rand: rand.New(rand.NewPCG(luck, 0)), now: w.now}) }
 	if p.async {
-		w.after(p.work(w), answer)
+		w.after(work(), answer)
 		return
 	}
 	w.queue = append(w.queue, func() {
-		w.after(p.work(w), func() {
+		w.after(work(), func() {
 			w.busy--
 			answer()
 			w.employ()
@@ -163,6 +186,46 @@ func (w *world) employ() {
 	for ; w.busy < w.workers && len(w.queue) > 0; w.queue = w.queue[1:] {
 		w.busy++
 		w.queue[0]()
+	}
+}
+
+// eventLoop is an app like Node, whose requests block it for 25 ms each. In one turn, it answers the requests on all
+// open connections, but accepts only one new connection. A connection is closed when its client has left.
+type eventLoop struct {
+	idle             map[*limiter]int // connections
+	ready, accepting []func()
+	running          bool
+}
+
+func (e *eventLoop) serve(w *world, router *limiter, v *visit, answer func()) {
+	work := func() {
+		if !v.ended {
+			e.idle[router]++
+		}
+		answer()
+	}
+	if e.idle[router] > 0 {
+		e.idle[router]--
+		e.ready = append(e.ready, work)
+	} else if len(e.accepting) < 511 { // the length of Node's listen queue
+		e.accepting = append(e.accepting, work)
+	}
+	if !e.running {
+		e.turn(w)
+	}
+}
+
+func (e *eventLoop) turn(w *world) {
+	all := e.ready
+	e.ready = nil
+	if len(e.accepting) > 0 {
+		all, e.accepting = append(all, e.accepting[0]), e.accepting[1:]
+	}
+	for i, work := range all {
+		w.after(time.Duration(i+1)*25*ms, work)
+	}
+	if e.running = len(all) > 0; e.running {
+		w.after(time.Duration(len(all))*25*ms+ms/10, func() { e.turn(w) })
 	}
 }
 
