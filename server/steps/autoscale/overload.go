@@ -15,6 +15,8 @@ const (
 	leapMax = 4
 	// busyFactor is the estimate if copies are too busy for their checks, and no shed requests say by how much.
 	busyFactor = 2
+	// Copies are idle if they use less than idleShare of the CPU that they reserve.
+	idleShare = 0.1
 	// shedRounds is how many measurements must find shed requests before that is reported. A single burst is seen twice.
 	shedRounds = 4
 )
@@ -25,29 +27,36 @@ type overload struct {
 	shed float64 // the share of requests
 	// warm is how many copies were measured, and busy how many of them are too busy for their checks.
 	warm, busy int
+	// idle copies are waiting for something else, so more of them would not serve the shed requests.
+	idle bool
 	// unknown is true if a router has not reported, so that requests may be shed unnoticed.
 	unknown bool
 }
 
 func (o overload) sheds() bool { return o.shed >= shedMin }
 
-// factor estimates the demand as a multiple of what is served. A few busy copies among many are more likely to hang.
+// factor estimates the demand as a multiple of what is served.
 func (o overload) factor() float64 {
 	switch {
+	case o.idle:
+		return 1
 	case o.sheds():
 		return 1 / max(1-o.shed, 1.0/leapMax)
-	case o.busy > 0 && 2*o.busy >= o.warm:
+	case o.mostlyBusy():
 		return busyFactor
 	}
 	return 1
 }
 
-func (o overload) present() bool { return o.factor() > 1 }
+// mostlyBusy reports whether the copies are too busy for their checks. A few among many are more likely to hang.
+func (o overload) mostlyBusy() bool { return o.busy > 0 && 2*o.busy >= o.warm }
+
+func (o overload) present() bool { return o.sheds() || o.mostlyBusy() }
 
 // raise returns the need of the metrics, or the copies that would have served the shed requests if those are more.
 // Busy copies alone add none here, because they may all be waiting for a database.
 func (o overload) raise(need int, why string) (int, string) {
-	if !o.present() {
+	if o.factor() == 1 {
 		return need, why
 	}
 	if !o.sheds() {
@@ -64,7 +73,7 @@ func (o overload) raise(need int, why string) (int, string) {
 // not repeated while the new ones start.
 func (o overload) stepMax(copies int) int {
 	most := 2 * max(1, copies)
-	if o.present() {
+	if o.factor() > 1 {
 		return max(most, leapMax*o.warm)
 	}
 	return most

@@ -67,6 +67,7 @@ func (m *Measured) next(v *state.View, s *api.Service, spec *api.ServiceSpec, h 
 	scale := s.Scaled(spec.Scale)
 	used := m.load(v, s.Key)
 	h.overload = overload{shed: m.Shed[s.Key], warm: used.copies, busy: used.busy, unknown: spec.Routed() && !m.Routers}
+	h.overload.idle = used.cpu <= idleShare*float64(scale.Ask.CPU)*float64(used.copies)
 	figures := m.figures(s.Key, scale, used, h.overload)
 	if scale.Idle > 0 {
 		t, routed := m.Traffic[s.Key]
