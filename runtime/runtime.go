@@ -178,6 +178,8 @@ type Stats struct {
 	Throttled time.Duration
 	// Memory is the working set: usage without page cache that can be dropped.
 	Memory api.Bytes
+	// Resident is anonymous and shared memory, which only the end of the container can free.
+	Resident api.Bytes
 	// Received and Sent are what went over the network, without the loopback. They are 0 for processes that use the
 	// network of the machine. Read and Written are what went from and to disks, when it does.
 	Received, Sent, Read, Written api.Bytes

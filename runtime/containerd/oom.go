@@ -125,8 +125,7 @@ func (g cgroup) limitGrowth(more api.Bytes) error {
 	}
 	if more > 0 {
 		// The usage is read a moment later than the cache, which may have been freed meanwhile.
-		least := max(field(stat, "total_rss")+field(stat, "total_shmem"), field(stat, "anon")+field(stat, "shmem"))
-		limit = fmt.Sprint(max(g.usage()-cache, least) + int64(more))
+		limit = fmt.Sprint(max(g.usage()-cache, resident(stat)) + int64(more))
 	}
 	return os.WriteFile(g.file("memory", file), []byte(limit), 0o644)
 }

@@ -143,8 +143,15 @@ func (g cgroup) stats() runtime.Stats {
 		s.CPU = time.Duration(g.number("cpuacct", "cpuacct.usage"))
 		s.Throttled = time.Duration(field(cpu, "throttled_time"))
 	}
-	s.Memory = api.Bytes(max(0, g.usage()-field(g.text("memory", "memory.stat"), cache)))
+	stat := g.text("memory", "memory.stat")
+	s.Memory = api.Bytes(max(0, g.usage()-field(stat, cache)))
+	s.Resident = api.Bytes(resident(stat))
 	return s
+}
+
+// resident returns the anonymous and shared memory in a memory.stat of either version.
+func resident(stat string) int64 {
+	return max(field(stat, "total_rss")+field(stat, "total_shmem"), field(stat, "anon")+field(stat, "shmem"))
 }
 
 // Stats returns the resource usage of a container. All of it comes from files of the kernel: agents ask for every

@@ -35,7 +35,7 @@ var (
 		"memory/rack/p1/memory.usage_in_bytes":                    "41943040\n",
 		"memory/rack/p1/memory.max_usage_in_bytes":                "62914560\n",
 		"memory/rack/p1/memory.limit_in_bytes":                    "67108864\n",
-		"memory/rack/p1/memory.stat":                              "cache 10485760\ninactive_file 1\ntotal_cache 10485760\ntotal_inactive_file 8388608\ntotal_active_file 4096\n",
+		"memory/rack/p1/memory.stat":                              "cache 10485760\ninactive_file 1\ntotal_cache 10485760\ntotal_inactive_file 8388608\ntotal_active_file 4096\ntotal_rss 30408704\ntotal_shmem 1048576\n",
 		"memory/rack/p1/memory.oom_control":                       "oom_kill_disable 0\nunder_oom 0\noom_kill 2\n",
 		"cpuacct/rack/p1/cpuacct.usage":                           "1500000000\n",
 		"cpu/rack/p1/cpu.stat":                                    "nr_periods 52\nnr_throttled 51\nthrottled_time 2500000000\n",
@@ -80,7 +80,7 @@ func TestBothVersionsOfControlGroupsAreRead(t *testing.T) {
 			got.At = time.Time{}
 			want := runtime.Stats{
 				CPU: 1500 * time.Millisecond, Throttled: 2500 * time.Millisecond,
-				Memory: 32 * api.MiB, Read: 4100, Written: 512,
+				Memory: 32 * api.MiB, Resident: 30 * api.MiB, Read: 4100, Written: 512,
 			}
 			if got != want || g.process() != "1234" || g.peak() != 60*api.MiB || g.oomKills() != 2 {
 				t.Errorf("got  %+v, peak %d, %d OOM kills\nwant %+v", got, g.peak(), g.oomKills(), want)
