@@ -222,6 +222,7 @@ func New(cfg Config) (*Agent, error) {
 			Log: cfg.Log, Users: cfg.Users, Kernel: cfg.Node.Attributes["kernel"],
 			Dir: cfg.Dir, Runtime: cfg.Runtime, Networks: cfg.Networks, Logs: cfg.Logs, Privileged: cfg.Privileged,
 			Devices:     cfg.Node.Devices,
+			Memory:      cfg.Node.Capacity.Memory - cfg.Node.Reserved.Memory,
 			Note:        func(id api.ProcessID, text string) { cfg.Observer.Note(id, text) },
 			Fetch:       fetcher(cfg.Server),
 			DeviceNodes: func(instance string) []string { return fingerprint.DeviceNodes("/", instance) },

@@ -10,7 +10,6 @@ import (
 	"slipway/agent/fingerprint"
 	"slipway/agent/memory"
 	"slipway/api"
-	"slipway/internal/room"
 	"slipway/runtime"
 )
 
@@ -25,7 +24,8 @@ func (n *Node) guardMemory(ctx context.Context) {
 		a.log.Warn("the agent may react slowly when memory runs out", "err", err)
 	}
 	guard := memory.Guard{
-		Measure: func() (memory.Level, error) { return memory.Measure(os.DirFS("/")) },
+		Capacity: a.engine.Memory,
+		Measure:  func() (memory.Level, error) { return memory.Measure(os.DirFS("/")) },
 		Users: func(ctx context.Context) []memory.User {
 			return append(a.memoryUsers(ctx), memory.User{Name: "builds", Class: memory.Build, Used: n.builder.Memory()})
 		},
@@ -46,25 +46,15 @@ func (n *Node) guardMemory(ctx context.Context) {
 // memoryUsers measures the running containers.
 func (a *Agent) memoryUsers(ctx context.Context) (users []memory.User) {
 	for _, as := range a.Assignments() {
-		u := memory.User{Name: fmt.Sprintf("%s/%s", as.App, as.Service), Class: memory.ClassOf(&as),
-			Guaranteed: guaranteedMemory(&as)}
-		if u.Class == memory.Task {
-			u.Name += fmt.Sprintf(" (%s)", as.Kind)
-		}
 		for _, id := range []api.ProcessID{as.Process, containers.InitOf(as.Process)} {
 			if stats, err := a.cfg.Runtime.Stats(ctx, id); err == nil { // otherwise it does not run
+				u := memory.UserOf(&as, stats)
 				u.ID = id
-				u.Used = stats.Memory
 				users = append(users, u)
 			}
 		}
 	}
 	return users
-}
-
-// guaranteedMemory returns the memory that the scheduler has set aside for a process. A default size is shared.
-func guaranteedMemory(a *api.Assignment) api.Bytes {
-	return room.Written(a.Ask, room.DefaultsIn(&a.Spec, a.Ask)).Memory
 }
 
 // reserveForServer raises the reserved memory of a node that has shared its machine with a server since its first

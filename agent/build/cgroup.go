@@ -73,7 +73,7 @@ func joinCgroup(name string, pid int) error {
 // setOOMScore makes the kernel kill a process, and those that it starts, before any app. Otherwise they would inherit
 // the score of the agent, which is killed last.
 func setOOMScore(pid int) error {
-	return os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid), fmt.Append(nil, memory.Build.OOMScore()), 0o644)
+	return os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid), fmt.Append(nil, memory.Build), 0o644)
 }
 
 // makeCgroup creates a cgroup with its limits.

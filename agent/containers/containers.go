@@ -49,6 +49,7 @@ type Config struct {
 	Networks Networks
 	Logs     Logs
 	Devices  []api.Device // of the node
+	Memory   api.Bytes    // that the node has for its processes
 	Kernel   string       // the release of Linux, such as 6.1.0-28-amd64
 	// Fetch reads the archive of a config from a server, by APP@DIGEST of its image.
 	Fetch func(ctx context.Context, image string) (io.ReadCloser, error)
@@ -162,7 +163,7 @@ func (c *Engine) spec(ctx context.Context, a *api.Assignment) (runtime.Spec, err
 		Log:    runtime.Log{Dir: log},
 		Limits: runtime.Limits{CPU: a.Spec.Scale.CPULimit, CPUShares: a.Ask.CPU,
 			Memory: cmp.Or(a.Spec.Scale.MemoryLimit, a.Ask.Memory)},
-		OOMScore: memory.ClassOf(a).OOMScore(),
+		OOMScore: c.oomScore(a),
 	}
 	if a.Spec.Resource != "" { // parallel queries of Postgres keep their tables there
 		s.Limits.ShmSize = s.Limits.Memory
@@ -188,6 +189,10 @@ func (c *Engine) spec(ctx context.Context, a *api.Assignment) (runtime.Spec, err
 		err = c.fitResource(ctx, a, &s)
 	}
 	return s, err
+}
+
+func (c *Engine) oomScore(a *api.Assignment) int {
+	return memory.UserOf(a, runtime.Stats{}).OOMScore(c.Memory)
 }
 
 // logDir creates the log directory of a process.
@@ -355,7 +360,7 @@ func (c *Engine) Remove(ctx context.Context, a *api.Assignment) error {
 func (c *Engine) Adopt(a *api.Assignment) {
 	c.beginSync(a)
 	if engine, ok := c.Runtime.(runtime.Evictor); ok {
-		engine.SetOOMScore(a.Process, memory.ClassOf(a).OOMScore())
+		engine.SetOOMScore(a.Process, c.oomScore(a))
 	}
 	if a.Spec.WritesSharedVolume() { // an older server did not say whether it is alone, and its successor may be
 		held := *a

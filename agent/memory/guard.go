@@ -3,7 +3,6 @@ package memory
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"time"
 
 	"slipway/api"
@@ -25,9 +24,11 @@ const (
 
 // Guard watches the memory of a node, and kills processes before it runs out.
 type Guard struct {
-	Measure func() (Level, error)
-	Users   func(context.Context) []User
-	Evict   func(User) error
+	// Capacity is the memory that the node has for its processes.
+	Capacity api.Bytes
+	Measure  func() (Level, error)
+	Users    func(context.Context) []User
+	Evict    func(User) error
 	// LimitGrowth is that of runtime.Evictor.
 	LimitGrowth func(more api.Bytes) error
 	// Report receives each change of the node's condition; nil means that the shortage is over.
@@ -105,11 +106,7 @@ func swappable(l Level, users []User) (size api.Bytes) {
 
 // evictOne kills the first victim that can be killed, and reports whether there was one.
 func (g *Guard) evictOne(users []User) bool {
-	for {
-		u, found := victim(users)
-		if !found {
-			return false
-		}
+	for _, u := range victims(users, g.Capacity) {
 		err := g.Evict(u)
 		if err == nil {
 			g.ranOut = time.Now()
@@ -117,8 +114,8 @@ func (g *Guard) evictOne(users []User) bool {
 			return true
 		}
 		g.Log.Warn("process not killed although the node is out of memory", "name", u.Name, "err", err)
-		users = slices.DeleteFunc(slices.Clone(users), func(other User) bool { return other == u })
 	}
+	return false
 }
 
 // awaitRelief waits for the memory of a victim, unless others take the rest in the meantime.

@@ -66,7 +66,8 @@ func (n *node) evict(u User) error {
 
 func (n *node) guard(t *testing.T) {
 	n.kills = make(chan struct{})
-	g := Guard{Measure: n.measure, Evict: n.evict, Kills: n.kills, Log: slog.New(slog.DiscardHandler)}
+	g := Guard{Capacity: 1600 * mib, Measure: n.measure, Evict: n.evict, Kills: n.kills,
+		Log: slog.New(slog.DiscardHandler)}
 	g.Users = func(context.Context) (users []User) {
 		n.locked(func() { users = slices.Clone(n.users) })
 		return users
@@ -90,9 +91,9 @@ func TestWhoGivesWay(t *testing.T) {
 		{Name: "within its size", Class: App, Used: 300 * mib, Guaranteed: 300 * mib},
 		{Name: "above its size", Class: App, Used: 250 * mib, Guaranteed: 200 * mib},
 		{Name: "large", Class: App, Used: 200 * mib},
-		{Name: "unkillable", Class: Task, Used: 120 * mib},
-		{Name: "task", Class: Task, Used: 80 * mib},
-		{Name: "tiny", Class: Task, Used: 10 * mib},
+		{Name: "unkillable", Class: App, Used: 120 * mib},
+		{Name: "task", Class: App, Task: true, Used: 80 * mib},
+		{Name: "tiny", Class: App, Task: true, Used: 10 * mib},
 		{Name: "builds", Class: Build, Used: 50 * mib},
 	}
 	for _, c := range []struct {
@@ -102,9 +103,9 @@ func TestWhoGivesWay(t *testing.T) {
 		{390, 0, nil},
 		{400, 0, []string{"builds"}},
 		{400, 1000, nil},
-		{480, 1000, []string{"builds", "task"}},
-		{600, 0, []string{"builds", "task", "large"}},
-		{1900, 0, []string{"builds", "task", "large", "above its size"}},
+		{480, 1000, []string{"builds", "large"}},
+		{700, 0, []string{"builds", "large", "above its size"}},
+		{1900, 0, []string{"builds", "large", "above its size", "task"}},
 	} {
 		virtual.Test(t, func(t *testing.T) {
 			n := &node{others: c.others * mib, swap: c.swap * mib, users: slices.Clone(users)}
@@ -154,23 +155,6 @@ func TestTheConditionFollowsTheShortage(t *testing.T) {
 		})
 		expect(3*time.Minute, "")
 	})
-}
-
-func TestClassOf(t *testing.T) {
-	postgres := api.ServiceSpec{Resource: "postgres"}
-	for want, all := range map[Class][]api.Assignment{
-		Build: {{Kind: api.KindBuild}},
-		Task:  {{Kind: api.KindTask}, {Kind: api.KindTimer}, {Kind: api.KindRun, Spec: postgres}},
-		App:   {{Kind: api.KindService}},
-		Database: {{Kind: api.KindService, Spec: postgres}, {Kind: api.KindStandby, Spec: postgres},
-			{Kind: api.KindService, Spec: api.ServiceSpec{PoolerOf: "database"}}},
-	} {
-		for _, a := range all {
-			if got := ClassOf(&a); got != want {
-				t.Errorf("%s %q has class %d, want %d", a.Kind, a.Spec.Resource, got, want)
-			}
-		}
-	}
 }
 
 func TestMeasure(t *testing.T) {

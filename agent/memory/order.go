@@ -1,82 +1,87 @@
 // Package memory keeps a node from running out of memory. The kernel kills a process only after it has dropped nearly
 // all cached files, including the code of running programs, and by then the machine may not have answered for minutes.
-// So a Guard kills earlier. In case it is too late, it keeps a limit on all containers together, and the kernel's OOM
-// scores follow the same order.
+// So a Guard kills earlier. In case it is too late, it keeps a limit on all containers together, and the kernel chooses
+// by the same OOM scores.
 package memory
 
 import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
 	"slipway/api"
+	"slipway/internal/room"
 	"slipway/runtime"
 )
 
-// Class says how early a process gives way.
+// Class is the OOM score of a kind of process, before its reservation is subtracted.
 type Class int
 
-// The classes, in the order in which they give way.
+// The classes, in the order in which they are killed if they use the same amount of memory.
 const (
-	Build Class = iota
-	Task        // also one-offs, hooks, timer runs, and the databases that test a backup
-	App
-	Database // any resource, with its standbys and its pooler
+	Build    Class = 1000
+	App      Class = 700
+	Sized    Class = 400              // cannot exceed its explicit size
+	Database Class = runtime.OOMScore // any resource, with its standbys and its pooler
 )
-
-// ClassOf returns the class of a process.
-func ClassOf(a *api.Assignment) Class {
-	switch {
-	case a.Kind == api.KindBuild:
-		return Build
-	case a.Kind != api.KindService && a.Kind != api.KindStandby:
-		return Task
-	case a.Spec.Resource != "" || a.Spec.PoolerOf != "":
-		return Database
-	}
-	return App
-}
-
-// OOMScore returns the oom_score_adj of a class. The kernel adds a process's share of the memory, in thousandths, so
-// the scores are as far apart as possible.
-func (c Class) OOMScore() int {
-	switch c {
-	case Database:
-		return runtime.OOMScore
-	case App:
-		return 600
-	}
-	return 1000
-}
 
 // User is a container, or all builds of the node together.
 type User struct {
 	ID    api.ProcessID // "" for the builds
 	Name  string        // copies of a service have the same name
 	Class Class
-	Used  api.Bytes
-	// Guaranteed is the memory that is set aside for it.
+	// Task is set if a kill loses work: for tasks, one-offs, hooks, timer runs, restores and backup tests.
+	Task bool
+	// Used does not include cached files, because the kernel can free those without a kill.
+	Used api.Bytes
+	// Guaranteed is its explicit size. A default size is shared with others, so it guarantees nothing.
 	Guaranteed api.Bytes
+}
+
+// UserOf describes a container of a process.
+func UserOf(a *api.Assignment, measured runtime.Stats) User {
+	u := User{ID: a.Process, Name: fmt.Sprintf("%s/%s", a.App, a.Service), Class: App, Used: measured.Resident}
+	u.Guaranteed = room.Written(a.Ask, room.DefaultsIn(&a.Spec, a.Ask)).Memory
+	if u.Guaranteed > 0 && a.Spec.Scale.MemoryLimit <= u.Guaranteed {
+		u.Class = Sized
+	}
+	if a.Kind != api.KindService && a.Kind != api.KindStandby {
+		u.Name += fmt.Sprintf(" (%s)", a.Kind)
+		u.Task = true
+	} else if a.Spec.Resource != "" || a.Spec.PoolerOf != "" {
+		u.Class = Database
+	}
+	return u
+}
+
+// OOMScore returns the user's oom_score_adj on a node that has the given memory for its processes. The kernel adds a
+// process's share of that memory, in thousandths, so the sum follows the use beyond the reservation. A task gets an
+// allowance on top: enough to outlast the apps, but not so much that its own leak gets them all killed.
+func (u User) OOMScore(capacity api.Bytes) int {
+	reserved := u.Guaranteed
+	if u.Task {
+		reserved += min(capacity/8, 256*api.MiB)
+	}
+	share := math.Ceil(1000 * float64(reserved) / float64(max(capacity, 1)))
+	return max(int(u.Class)-int(share), int(Database))
 }
 
 // worthKilling is the least memory that a kill must free. Without it, one large program outside the rack would cost
 // every small app its life, and nothing would be gained.
 const worthKilling = 16 * api.MiB
 
-// victim returns who gives way next: in the first class, the user that is furthest above its guarantee. Databases are
-// left to the kernel.
-func victim(users []User) (User, bool) {
+// victims returns who may be killed, in order. It ranks users as the kernel does, but by whole containers. Databases,
+// and users within their size, are left to the kernel.
+func victims(users []User, capacity api.Bytes) []User {
 	users = slices.DeleteFunc(slices.Clone(users), func(u User) bool {
 		return u.Class == Database || u.Used < worthKilling || u.Used <= u.Guaranteed
 	})
-	if len(users) == 0 {
-		return User{}, false
-	}
-	return slices.MinFunc(users, func(a, b User) int {
-		return cmp.Or(cmp.Compare(a.Class, b.Class), cmp.Compare(b.Used-b.Guaranteed, a.Used-a.Guaranteed))
-	}), true
+	points := func(u User) api.Bytes { return u.Used + api.Bytes(u.OOMScore(capacity))*capacity/1000 }
+	slices.SortFunc(users, func(a, b User) int { return cmp.Compare(points(b), points(a)) })
+	return users
 }
 
 // namedMax is how many users a description names.
