@@ -31,14 +31,19 @@ type app struct {
 	rows     int // that were committed
 }
 
-// install deploys all apps from an image.
-func (m *machine) install() {
+// pushImages provides appImage and databaseImage.
+func (m *machine) pushImages() {
 	dir := m.T.TempDir()
 	check(m.T, programs.Build(dir, "slipway/e2e/small/app"))
 	program, err := os.ReadFile(filepath.Join(dir, "app"))
 	check(m.T, err)
 	m.BaseImages("busybox", "postgres")
 	m.Retag("library/busybox", appImage, map[string][]byte{"app": program})
+}
+
+// install deploys all apps from an image.
+func (m *machine) install() {
+	m.pushImages()
 	var deployments errgroup.Group
 	deployments.SetLimit(2)
 	for i := range appCount {

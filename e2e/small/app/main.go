@@ -28,9 +28,17 @@ func main() {
 	// The row in this unlogged table is lost when Postgres recovers from a crash, even that of one backend.
 	http.HandleFunc("/mark", db.handle("INSERT INTO marks VALUES (1) RETURNING 1"))
 	http.HandleFunc("/marked", db.handle("SELECT count(DISTINCT mark) FROM marks"))
+	// This row makes every restore take a few seconds longer.
+	http.HandleFunc("/delay", db.handle("INSERT INTO delays VALUES (8) RETURNING 1"))
 	http.HandleFunc("/grow/{mib}", func(_ http.ResponseWriter, r *http.Request) {
 		mib, _ := strconv.Atoi(r.PathValue("mib")) // nothing grows without a number
 		go grow(mib)
+	})
+	http.HandleFunc("/hold/{mib}", func(_ http.ResponseWriter, r *http.Request) { // at full speed, and for good
+		mib, _ := strconv.Atoi(r.PathValue("mib"))
+		for range mib {
+			takeMiB()
+		}
 	})
 	if len(os.Args) > 1 { // as a build step or a one-off
 		mib, _ := strconv.Atoi(os.Args[1])
@@ -42,17 +50,21 @@ func main() {
 
 // grow takes 50 MiB of memory a second up to a size, holds it for 20 seconds, and gives it back.
 func grow(mib int) {
-	const flags = syscall.MAP_ANON | syscall.MAP_PRIVATE | syscall.MAP_POPULATE
 	for range mib {
-		piece, err := syscall.Mmap(-1, 0, 1<<20, syscall.PROT_READ|syscall.PROT_WRITE, flags)
-		if err != nil {
-			log.Fatal(err)
-		}
-		defer syscall.Munmap(piece)
+		defer syscall.Munmap(takeMiB())
 		time.Sleep(20 * time.Millisecond)
 	}
 	fmt.Println("grown")
 	time.Sleep(20 * time.Second)
+}
+
+func takeMiB() []byte {
+	const flags = syscall.MAP_ANON | syscall.MAP_PRIVATE | syscall.MAP_POPULATE
+	piece, err := syscall.Mmap(-1, 0, 1<<20, syscall.PROT_READ|syscall.PROT_WRITE, flags)
+	if err != nil {
+		log.Fatal(err)
+	}
+	return piece
 }
 
 // database keeps one connection open, like the pool of a quiet app.
@@ -62,7 +74,8 @@ type database struct {
 }
 
 const schema = "CREATE TABLE IF NOT EXISTS notes (app text, note text);" +
-	"CREATE UNLOGGED TABLE IF NOT EXISTS marks (mark int)"
+	"CREATE UNLOGGED TABLE IF NOT EXISTS marks (mark int);" +
+	"CREATE TABLE IF NOT EXISTS delays (seconds int CHECK (pg_sleep(seconds) IS NOT NULL))"
 
 // handle returns a handler that answers with the number that a query returns.
 func (d *database) handle(query string) http.HandlerFunc {
