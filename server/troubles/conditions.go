@@ -51,8 +51,9 @@ func conditionTrouble(n *api.Node, c *api.NodeCondition) api.Trouble {
 	return t
 }
 
-const memoryAdvice = "When memory runs out, builds and tasks are killed first, then the largest apps. " +
-	"Set scale.memory for the services that use the most memory, stop an app, or add memory or another node."
+const memoryAdvice = "When memory runs out, builds are killed first, then whatever is furthest above its size. " +
+	"Set scale.memory for the services that you want to protect, stop an app, or add memory or another node. " +
+	"Swap does not help apps."
 
 func describeCondition(node string, c *api.NodeCondition) (state, summary, advice string) {
 	switch {

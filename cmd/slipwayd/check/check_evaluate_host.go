@@ -132,7 +132,7 @@ func (out *findings) limits(o *checkOptions, f *facts) {
 			"%s on %s, and swap accounting is off, so a process can exceed its memory limit", f.swap.size,
 			strings.Join(f.swap.devices, ", "))
 	default:
-		out.warn("swap", "", off, "%s on %s: a server or router responds slowly once it has been swapped out", f.swap.size,
+		out.warn("swap", "", off, "%s on %s: apps cannot use swap, and it slows down a server or router", f.swap.size,
 			strings.Join(f.swap.devices, ", "))
 	}
 }

@@ -83,7 +83,7 @@ func hostFaults() []fault {
 		{"clock of dnf", roleServer, func(f *facts) { f.clock.synchronised, f.installer = false, "dnf install -y" }, "clock", "", statusWarning, "not synchronised", "chronyd"},
 		{"loose clock", roleServer, func(f *facts) { f.clock.errorMax = 3 * time.Second }, "clock", "", statusWarning, "3s", "makestep"},
 		{"few files", roleServer, func(f *facts) { f.files = 4096 }, "limit", "files", statusWarning, "4096", "ulimit -n 1048576"},
-		{"swap", roleServer, swap(true), "swap", "", statusWarning, "1 GiB on /dev/sda2", "swapoff -a"},
+		{"swap", roleServer, swap(true), "swap", "", statusWarning, "1 GiB on /dev/sda2: apps cannot use swap", "swapoff -a"},
 		{"swap that is not counted", roleAgent, swap(false), "swap", "", statusWarning, "exceed its memory limit", "swapaccount=1"},
 	}
 }
