@@ -22,11 +22,11 @@ func TestBenchBadCopy(t *testing.T) {
 	for _, count := range []int{1, 3} {
 		routers := make([]*rig, count)
 		for i := range routers {
-			routers[i] = newRig(t)
+			routers[i] = newRig(t, trustLoopback)
 			routers[i].apply(route)
 		}
 		rows.Add(fmt.Sprintf("router_bad_copy_%d_routers", count), failedPercent(t, routers), "%", "the goal", 1,
-			"failed requests from second 5 to 30, at 30 requests/s in all; one of four copies answers 500")
+			"failed requests from second 5 to 30, at 30 requests/s from 200 clients; one of four copies answers 500")
 	}
 }
 

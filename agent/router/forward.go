@@ -135,7 +135,7 @@ func (f *proxyRequest) countRetry() {
 }
 
 func (f *proxyRequest) choose() *targets.Target {
-	tg, cookie := f.side().Choose(f.r, f.tried, f.client.Proto == "https")
+	tg, cookie := f.side().Choose(f.r, f.tried, f.client)
 	if cookie != "" {
 		f.cookies = append(f.cookies, routes.CookieBelow(cookie, f.prefix))
 	}

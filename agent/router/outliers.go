@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"time"
 
+	"slipway/agent/router/clients"
 	"slipway/agent/router/outliers"
 )
 
@@ -33,13 +34,10 @@ func (f *proxyRequest) rateCopy() {
 }
 
 func (f *proxyRequest) copyResult(failed bool) outliers.Result {
-	r := outliers.Result{
+	return outliers.Result{
 		Process: f.target.ID.Process, Pattern: f.pattern, Began: f.begun, Ended: time.Now(), Failed: failed,
+		Client: clients.Subscriber(f.client.Addr), Session: f.route.HasSession(f.r, f.target),
 	}
-	if failed && f.route.HasSession(f.r, f.target) {
-		r.StickyClient = f.client.Addr
-	}
-	return r
 }
 
 func (f *proxyRequest) logEjections(changes []outliers.Change) {

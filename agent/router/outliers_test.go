@@ -3,6 +3,7 @@ package router
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"sync"
@@ -15,6 +16,14 @@ import (
 
 func statusBackend(t *testing.T, status int) string {
 	return backend(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
+}
+
+// trustLoopback lets a test choose the client's address with X-Forwarded-For.
+var trustLoopback = trustProxies("127.0.0.1")
+
+// fromAnyone makes a request come from one of 200 clients.
+func fromAnyone(r *http.Request) {
+	r.Header.Set("X-Forwarded-For", fmt.Sprintf("192.0.2.%d", 1+rand.IntN(200)))
 }
 
 func (g *rig) ejected(addr string) bool {
@@ -34,7 +43,7 @@ func (g *rig) awaitEjection(t *testing.T, addr string, visit func()) {
 
 func TestABadCopyIsEjected(t *testing.T) {
 	t.Parallel()
-	g := newRig(t)
+	g := newRig(t, trustLoopback)
 	bad := statusBackend(t, 500)
 	route := routeTo(bad, statusBackend(t, 200), statusBackend(t, 200), statusBackend(t, 404))
 	failures := func() (n int) {
@@ -46,7 +55,7 @@ func TestABadCopyIsEjected(t *testing.T) {
 		return n
 	}
 	g.apply(route)
-	g.awaitEjection(t, bad, func() { g.get("/") })
+	g.awaitEjection(t, bad, func() { g.do("GET", "/", nil, fromAnyone) })
 	g.apply(route)
 	if n := failures(); n > 1 {
 		t.Errorf("%d requests failed after the ejection and a new table", n)
@@ -62,9 +71,9 @@ func TestABadCopyIsEjected(t *testing.T) {
 	}
 }
 
-func TestOnlyAnEjectionMovesASession(t *testing.T) {
+func TestASessionMovesWhenItFailsOnAnEjectedCopy(t *testing.T) {
 	t.Parallel()
-	g := newRig(t)
+	g := newRig(t, trustLoopback)
 	bad := statusBackend(t, 500)
 	route := routeTo(bad, statusBackend(t, 200))
 	route.Sticky = true
@@ -87,10 +96,32 @@ func TestOnlyAnEjectionMovesASession(t *testing.T) {
 		}
 		time.Sleep(40 * time.Millisecond) // a copy is judged after a second
 	}
-	g.awaitEjection(t, bad, func() { g.get("/") })
-	resp := visit(cookies[500])
+	g.awaitEjection(t, bad, func() { g.do("GET", "/", nil, fromAnyone) })
+	if resp := visit(cookies[500]); resp.StatusCode != 500 || len(resp.Cookies()) > 0 {
+		t.Errorf("the failures of other clients have moved a session: %s", resp.Status)
+	}
+	var resp *http.Response
+	eventually(t, "the move", func() (bool, string) { // the router records a failure after it has responded
+		resp = visit(cookies[500])
+		return resp.StatusCode != 500, resp.Status
+	})
 	if set := resp.Cookies(); resp.StatusCode != 200 || len(set) != 1 || set[0].Value != cookies[200].Value {
 		t.Errorf("a session of the ejected copy got %s and the cookies %v", resp.Status, set)
+	}
+}
+
+// Even if a copy fails all of its requests, one client is not enough, whichever addresses of its /64 it uses.
+func TestOneClientGetsNoCopyEjected(t *testing.T) {
+	t.Parallel()
+	g := newRig(t, trustLoopback)
+	bad := statusBackend(t, 500)
+	g.apply(routeTo(bad, statusBackend(t, 200)))
+	for i := range 150 {
+		g.do("GET", "/", nil, sending("X-Forwarded-For", fmt.Sprintf("2001:db8::%x", i)))
+		time.Sleep(10 * time.Millisecond) // a copy is judged after a second
+	}
+	if g.ejected(bad) {
+		t.Error("the copy is ejected")
 	}
 }
 
@@ -107,19 +138,19 @@ func TestACopyThatFailsCallsIsEjected(t *testing.T) {
 		t.Cleanup(s.Close)
 		return s.Listener.Addr().String()
 	}
-	g := newRig(t)
+	g := newRig(t, trustLoopback)
 	bad := answering(codeUnavailable)
 	route := routeTo(bad, answering("0"))
 	route.Scheme = api.SchemeGRPC
 	g.apply(route)
-	g.awaitEjection(t, bad, func() { g.do("POST", "/shop.Orders/Get", nil) })
+	g.awaitEjection(t, bad, func() { g.do("POST", "/shop.Orders/Get", nil, fromAnyone) })
 }
 
 // The clients give up long before the route's timeout.
 func TestACopyThatHangsIsEjected(t *testing.T) {
 	need.Time(t)
 	t.Parallel()
-	g := newRig(t)
+	g := newRig(t, trustLoopback)
 	hung := backend(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 	route := routeTo(hung, backend(t, func(http.ResponseWriter, *http.Request) {
 		time.Sleep(100 * time.Millisecond) // so that it is not always the least busy
@@ -142,6 +173,7 @@ func TestACopyThatHangsIsEjected(t *testing.T) {
 func (g *rig) succeeds(ctx context.Context) bool {
 	req, _ := http.NewRequestWithContext(ctx, "GET", "http://"+g.router.HTTPAddr(), nil)
 	req.Host = "app.test"
+	fromAnyone(req)
 	resp, err := noRedirect.Do(req)
 	if err != nil {
 		return false

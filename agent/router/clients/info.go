@@ -3,6 +3,7 @@ package clients
 import (
 	"net"
 	"net/http"
+	"net/netip"
 	"strings"
 )
 
@@ -12,6 +13,17 @@ type Info struct {
 	Proxied                 bool // by a trusted proxy
 	// Prefix is the beginning of the path that the process does not get.
 	Prefix string
+}
+
+// Subscriber returns the address that stands for a client, or the zero address if client is not an address. Over IPv6,
+// one client usually has a whole /64.
+func Subscriber(client string) netip.Addr {
+	addr, _ := netip.ParseAddr(client) // the zero address stays as it is
+	if addr = addr.Unmap(); !addr.Is6() {
+		return addr
+	}
+	p, _ := addr.Prefix(64) // never fails for IPv6
+	return p.Addr()
 }
 
 // Info returns what is known about the client of a request.

@@ -3,6 +3,8 @@
 package outliers
 
 import (
+	"maps"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -15,8 +17,8 @@ type Result struct {
 	Pattern      string // such as "GET /orders/:id"
 	Began, Ended time.Time
 	Failed       bool
-	// StickyClient identifies the client if its session cookie chose the copy. It is empty if the router chose.
-	StickyClient string
+	Client       netip.Addr // the same for all requests of one client
+	Session      bool       // the client's session cookie chose the copy
 }
 
 // Change says that a copy was ejected, or that it gets requests again.
@@ -28,7 +30,7 @@ type Change struct {
 // Detector compares the copies of one service. The zero value has no copies.
 type Detector struct {
 	members   map[api.ProcessID]*member
-	samples   map[api.ProcessID]*sample
+	samples   map[subject]*sample
 	ejections []*ejection
 	// served counts the results of the copies that are not ejected. offered also has shed requests, as failures.
 	served, offered tally
@@ -53,18 +55,17 @@ const patternsMax = 512
 // SetCopies sets the copies to compare. The detector never avoids any other process, and ignores its results.
 func (d *Detector) SetCopies(copies []api.ProcessID) {
 	members := make(map[api.ProcessID]*member, len(copies))
-	samples := map[api.ProcessID]*sample{}
 	for _, id := range copies {
 		members[id] = d.members[id]
 		if members[id] == nil {
 			members[id] = &member{}
 		}
-		if s := d.samples[id]; s != nil {
-			samples[id] = s
-		}
 	}
 	d.members = members
-	d.samples = samples
+	if d.samples == nil {
+		d.samples = map[subject]*sample{}
+	}
+	maps.DeleteFunc(d.samples, func(of subject, _ *sample) bool { return members[of.process] == nil })
 	d.ejections = slices.DeleteFunc(d.ejections, func(e *ejection) bool { return members[e.process] == nil })
 	for len(d.ejections) > d.ejectionsMax() {
 		d.restore(d.ejections[0])
@@ -83,22 +84,15 @@ func (d *Detector) Record(r Result) []Change {
 	if m.ejection != nil {
 		return d.recordProbe(m.ejection, r)
 	}
-	s := d.sampleFor(r)
-	if r.Failed && s.repeats(r.StickyClient) {
-		return nil
-	}
+	s := d.addToSamples(r)
 	d.served.count(r.Failed)
 	d.offered.count(r.Failed)
-	if s != nil {
-		s.own.count(r.Failed)
-	}
 	if !r.Failed {
 		d.recordSuccess(r)
 		return nil
 	}
 	m.lastFailure = r.Ended
-	s.yields = s.own.failures > 1
-	s.successesAtFailure = d.successCount()
+	s.yields = s.results > 1
 	if d.mayEject(m, s, r.Ended) && d.isOutlier(s, r) {
 		return d.eject(s, r)
 	}
@@ -119,30 +113,29 @@ func (d *Detector) recordSuccess(r Result) {
 	d.successes[r.Pattern] = success{r.Process, r.Began}
 }
 
-func (d *Detector) successCount() int64 { return d.served.requests - d.served.failures }
-
 // Admit reports whether the least busy copy should get a request. It uses up the copy's probe, or its turn to yield.
 func (d *Detector) Admit(id api.ProcessID, now time.Time) bool {
 	if d.Yields(id) {
-		d.samples[id].yields = false
+		d.samples[subject{process: id}].yields = false
 		return false
 	}
-	return d.AdmitSession(id, now)
+	return !d.Ejected(id) || d.takeProbe(d.members[id].ejection, now)
 }
 
-// AdmitSession is Admit for a request whose session is on the copy. Only an ejection moves a session.
-func (d *Detector) AdmitSession(id api.ProcessID, now time.Time) bool {
-	return !d.Ejected(id) || d.takeProbe(d.members[id].ejection, now)
+// AdmitSession reports whether a client's session stays on its copy. It moves only after a request of that client has
+// failed on the ejected copy, because a session may hold state that no other copy has.
+func (d *Detector) AdmitSession(id api.ProcessID, client netip.Addr) bool {
+	return !d.Ejected(id) || !d.members[id].ejection.sessions.failed[client]
 }
 
 // Yields reports whether a copy has just failed, and should leave one request to a sibling. A copy that fails at once
 // is always the least busy, so it could otherwise take every request, and leave nothing to compare it with.
 func (d *Detector) Yields(id api.ProcessID) bool {
-	s := d.samples[id]
-	return s != nil && s.yields && s.successesAtFailure == d.successCount()
+	s := d.samples[subject{process: id}]
+	return s != nil && s.yields
 }
 
-// Ejected reports whether a copy gets only probes.
+// Ejected reports whether a copy gets only probes, and the requests of its sessions.
 func (d *Detector) Ejected(id api.ProcessID) bool {
 	m := d.members[id]
 	return m != nil && m.ejection != nil

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"strconv"
 	"testing"
@@ -21,25 +22,35 @@ type world struct {
 	load    map[api.ProcessID]int
 	pending []Result // sorted by their end
 	work    time.Duration
+	users   int
 	ejected int // how often a copy was ejected
 }
 
-// seeds runs a test in many worlds. Their copies are called "0", "1" and so on.
+// newWorld returns a world whose copies are called "0", "1" and so on.
+func newWorld(seed uint64, copies int) *world {
+	w := &world{random: rand.New(rand.NewPCG(seed, 1)), now: time.Unix(1e9, 0), load: map[api.ProcessID]int{}}
+	w.work = []time.Duration{300 * time.Millisecond, time.Millisecond}[seed%2]
+	for i := range copies {
+		w.copies = append(w.copies, api.ProcessID(strconv.Itoa(i)))
+	}
+	w.users = 200
+	w.SetCopies(w.copies)
+	return w
+}
+
+// seeds runs a test in many worlds.
 func seeds(t *testing.T, count, copies int, test func(*world)) {
 	t.Helper()
 	for seed := range uint64(count) {
-		w := &world{random: rand.New(rand.NewPCG(seed, 1)), now: time.Unix(1e9, 0), load: map[api.ProcessID]int{}}
-		w.work = []time.Duration{300 * time.Millisecond, time.Millisecond}[seed%2]
-		for i := range copies {
-			w.copies = append(w.copies, api.ProcessID(strconv.Itoa(i)))
-		}
-		w.SetCopies(w.copies)
+		w := newWorld(seed, copies)
 		test(w)
 		if t.Failed() {
 			t.Fatalf("with seed %d and %d copies", seed, copies)
 		}
 	}
 }
+
+func user(n int) netip.Addr { return netip.MustParseAddr(address(0, n)) }
 
 func (w *world) pick() api.ProcessID {
 	ids := slices.Clone(w.copies)
@@ -62,17 +73,21 @@ func (w *world) run(perSecond float64, seconds time.Duration, app func(*Result))
 	for end := w.now.Add(seconds * time.Second); w.now.Before(end); {
 		w.now = w.now.Add(time.Duration(w.random.ExpFloat64() / perSecond * float64(time.Second)))
 		w.finish()
-		r := Result{Process: w.pick(), Began: w.now, Ended: w.now}
+		r := Result{Process: w.pick(), Began: w.now, Ended: w.now, Client: user(w.random.IntN(w.users))}
 		app(&r)
 		if !r.Failed {
 			r.Ended = r.Ended.Add(w.work)
 		}
 		all.count(r.Failed)
-		w.load[r.Process]++
-		at, _ := slices.BinarySearchFunc(w.pending, r, func(a, b Result) int { return a.Ended.Compare(b.Ended) })
-		w.pending = slices.Insert(w.pending, at, r)
+		w.begin(r)
 	}
 	return all.rate()
+}
+
+func (w *world) begin(r Result) {
+	w.load[r.Process]++
+	at, _ := slices.BinarySearchFunc(w.pending, r, func(a, b Result) int { return a.Ended.Compare(b.Ended) })
+	w.pending = slices.Insert(w.pending, at, r)
 }
 
 func (w *world) finish() {
@@ -130,7 +145,8 @@ func TestOtherKindsOfBadCopies(t *testing.T) {
 		},
 		"fails for many sticky clients": func(w *world, r *Result) {
 			r.Failed = r.Process == "0"
-			r.StickyClient = strconv.Itoa(w.random.IntN(30))
+			r.Client = user(w.random.IntN(30))
+			r.Session = true
 		},
 	} {
 		seeds(t, 20, 4, func(w *world) {
@@ -169,8 +185,9 @@ func TestCopiesThatFailAlikeStay(t *testing.T) {
 			r.Failed = w.random.IntN(2) == 0
 			if r.Failed {
 				r.Process = "0"
-				r.StickyClient = "192.0.2.1"
+				r.Client = user(0)
 			}
+			r.Session = true
 		},
 	} {
 		for _, copies := range []int{2, 4} {
@@ -182,6 +199,43 @@ func TestCopiesThatFailAlikeStay(t *testing.T) {
 			})
 		}
 	}
+}
+
+// Behind a proxy that the router does not trust, all requests seem to come from one client.
+func TestOneAddressEjectsNothing(t *testing.T) {
+	seeds(t, 10, 4, func(w *world) {
+		w.users = 1
+		if rate := w.run(30, 60, failing("0")); w.ejected > 0 || rate > 0.51 {
+			t.Errorf("%d ejections, error rate %.2f", w.ejected, rate)
+		}
+	})
+}
+
+func TestTenClientsAreEnough(t *testing.T) {
+	seeds(t, 10, 4, func(w *world) {
+		w.users = 10
+		w.run(30, 10, failing("0"))
+		if !w.Ejected("0") {
+			t.Error("the copy is not ejected")
+		}
+	})
+}
+
+func TestOnlyItsOwnFailureMovesASession(t *testing.T) {
+	seeds(t, 2, 2, func(w *world) {
+		before := w.now
+		w.run(30, 5, failing("0"))
+		w.Record(Result{Process: "0", Client: user(1), Session: true, Began: w.now, Ended: w.now, Failed: true})
+		w.Record(Result{Process: "0", Client: user(2), Session: true, Began: before, Ended: w.now, Failed: true})
+		for range probesToPass {
+			w.Record(Result{Process: "0", Client: user(3), Session: true, Began: w.now, Ended: w.now})
+		}
+		for n, stays := range []bool{true, false, true, true} {
+			if !w.Ejected("0") || w.AdmitSession("0", user(n)) != stays {
+				t.Errorf("user %d: the session should stay: %t; ejected: %t", n, stays, w.Ejected("0"))
+			}
+		}
+	})
 }
 
 func TestAtMostHalfAreEjected(t *testing.T) {

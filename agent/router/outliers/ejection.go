@@ -1,18 +1,21 @@
 package outliers
 
 import (
+	"maps"
 	"slices"
 	"time"
 
 	"slipway/api"
 )
 
-// ejection is the state of a copy that gets only probes: single requests of visitors that show whether it works again.
+// ejection is the state of a copy that keeps its sessions, but otherwise gets only probes: single requests of visitors
+// that show whether it works again.
 type ejection struct {
 	process          api.ProcessID
 	began, nextProbe time.Time
-	passed           int  // probes
-	useful           bool // the copy served most of its requests
+	passed           int   // probes
+	sessions         votes // the results of the sessions that are still on the copy
+	useful           bool  // the copy served most of its requests
 	// baseline is Detector.counts at the last probe. If the service's error rate since then exceeds tolerated, the
 	// ejection does not help.
 	baseline  tally
@@ -48,7 +51,7 @@ func (d *Detector) eject(s *sample, r Result) []Change {
 	e.baseline = d.counts(e)
 	d.members[r.Process].ejection = e
 	d.ejections = append(d.ejections, e)
-	delete(d.samples, r.Process)
+	maps.DeleteFunc(d.samples, func(of subject, _ *sample) bool { return of.process == r.Process })
 	return []Change{{Process: r.Process, Ejected: true}}
 }
 
@@ -90,7 +93,10 @@ func (d *Detector) takeProbe(e *ejection, now time.Time) bool {
 // recordProbe takes a result of an ejected copy. A failure does not reset the passed probes, or a route that fails
 // everywhere could keep a recovered copy out.
 func (d *Detector) recordProbe(e *ejection, r Result) []Change {
-	if r.Failed || !r.Began.After(e.began) {
+	if r.Session && r.Began.After(e.began) {
+		e.sessions.cast(r)
+	}
+	if r.Failed || r.Began.Sub(e.began) < firstProbe {
 		return nil
 	}
 	e.passed++

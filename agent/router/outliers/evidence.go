@@ -2,7 +2,7 @@ package outliers
 
 import "math"
 
-// tally counts requests, and the failures among them.
+// tally counts requests or clients, and the failures among them.
 type tally struct{ requests, failures int64 }
 
 func (t *tally) count(failed bool) {

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"slipway/agent/router/clients"
 	"slipway/agent/router/outliers"
 	"slipway/agent/router/targets"
 	"slipway/api"
@@ -66,7 +67,7 @@ func (o *Outliers) RecordShed(now time.Time) []outliers.Change {
 	return o.detector.RecordShed(now)
 }
 
-// Ejected reports whether a copy gets only probes.
+// Ejected calls outliers.Detector.Ejected.
 func (o *Outliers) Ejected(id api.ProcessID) bool {
 	if !o.Active() {
 		return false
@@ -88,6 +89,13 @@ func (rt *Route) HasSession(r *http.Request, tg *targets.Target) bool {
 // pickWorking is pick, but avoids the copies that fail.
 func (rt *Route) pickWorking(tried []*targets.Target) *targets.Target {
 	return rt.avoidOutlier(rt.pick(tried), tried, (*outliers.Detector).Admit)
+}
+
+// keepSession returns the target of a client's session, unless that target is ejected and has failed the client.
+func (rt *Route) keepSession(tg *targets.Target, tried []*targets.Target, client string) *targets.Target {
+	return rt.avoidOutlier(tg, tried, func(d *outliers.Detector, id api.ProcessID, _ time.Time) bool {
+		return d.AdmitSession(id, clients.Subscriber(client))
+	})
 }
 
 // avoidOutlier returns the chosen target if the detector admits it, or if no other target can take the request.

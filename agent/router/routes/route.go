@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"slipway/agent/router/clients"
-	"slipway/agent/router/outliers"
 	"slipway/agent/router/overload"
 	"slipway/agent/router/peers"
 	"slipway/agent/router/targets"
@@ -160,11 +159,12 @@ func (rt *Route) Side(client string, tried []*targets.Target) *Route {
 }
 
 // Choose returns the target in the session cookie of a request if there is one, otherwise the least busy, or nil if all
-// were tried. It avoids ejected copies. cookie is a new session cookie, or "".
-func (rt *Route) Choose(r *http.Request, tried []*targets.Target, secure bool) (tg *targets.Target, cookie string) {
+// were tried. It avoids copies that fail. cookie is a new session cookie, or "".
+func (rt *Route) Choose(r *http.Request, tried []*targets.Target, from clients.Info) (tg *targets.Target, cookie string) {
 	if rt.sessions == nil {
 		return rt.pickWorking(tried), ""
 	}
+	secure := from.Proto == "https"
 	tg, stale := rt.session(r)
 	if tg == nil || contains(tried, tg) || tg.Standing() == peers.Gone || rt.part && !contains(rt.targets, tg) {
 		tg, stale = rt.pickWorking(tried), true
@@ -172,7 +172,7 @@ func (rt *Route) Choose(r *http.Request, tried []*targets.Target, secure bool) (
 		if other := rt.pickWorking(tried); other != nil && other.Reached() {
 			return other, "" // the client keeps its cookie, and returns to its session when the node does
 		}
-	} else if other := rt.avoidOutlier(tg, tried, (*outliers.Detector).AdmitSession); other != tg {
+	} else if other := rt.keepSession(tg, tried, from.Addr); other != tg {
 		return other, rt.cookie(r, other, secure)
 	}
 	if tg == nil || !stale {

@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"slipway/agent/router/clients"
 )
 
 // clientsMax is how many clients a limiter remembers. They need about 5 MB.
@@ -26,11 +28,10 @@ func newLimiter(every time.Duration, burst int) *limiter {
 
 // take takes a token of a client. If there is none, it returns the time until the next one.
 func (l *limiter) take(client string, now time.Time) (wait time.Duration) {
-	addr, err := netip.ParseAddr(client)
-	if err != nil {
+	addr := clients.Subscriber(client)
+	if !addr.IsValid() {
 		return 0
 	}
-	addr = subscriber(addr)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	full, known := l.full[addr]
@@ -45,15 +46,6 @@ func (l *limiter) take(client string, now time.Time) (wait time.Duration) {
 	}
 	l.full[addr] = full.Add(l.every)
 	return 0
-}
-
-// subscriber returns the address that stands for a client. Over IPv6, one usually has a whole /64.
-func subscriber(addr netip.Addr) netip.Addr {
-	if addr = addr.Unmap().WithZone(""); addr.Is4() {
-		return addr
-	}
-	p, _ := addr.Prefix(64) // never fails for IPv6
-	return p.Addr()
 }
 
 // forgetLocked forgets the clients with a full bucket. If too many are left, it also forgets some others, which then
