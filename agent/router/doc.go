@@ -17,9 +17,11 @@
 //     status 1001 (RFC 6455 §7.4.1). Other requests may continue until the grace period of the process ends.
 //     If requests are held for the target's successor, its upgraded connections are closed at once. Event streams
 //     are closed whenever upgraded connections are.
-//   - A request is retried only if no byte of it was sent, or if its method is idempotent (RFC 9110 §9.2.2), and
-//     never after the first byte of the response. If a target refuses the connection, the router tries another one
-//     from the newest table, each once and within the route's timeout, and only if that route admits the client.
+//   - If a target refuses the connection, the router tries another one from the newest table, each once and within the
+//     route's timeout, and only if that route admits the client.
+//   - A request that a process may have read is retried only if its method is idempotent (RFC 9110 §9.2.2), and never
+//     after the start of the response. It goes to another target only if the first one's node is unreachable, or if the
+//     first one has left the table. After a reused connection has closed, it goes once more to the same target.
 //   - A connection to a process is reused only if it is known to be open and empty. How long it may have been idle
 //     depends on how the process treated idle connections before (package targets).
 //   - The router never believes what a client says about its origin. It replaces X-Forwarded-*, Forwarded,

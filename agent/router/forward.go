@@ -176,8 +176,10 @@ type failure struct {
 	err error
 	// dial: no connection could be made, so another target may work.
 	dial bool
-	// lost: the machine of the target does not answer any more, so another target is the better choice.
+	// lost: the target's machine does not answer any more, or the rack has stopped the target, so another one is better.
 	lost bool
+	// stale: the process has closed a reused connection. The request may have crashed it, so no other target gets it.
+	stale bool
 	// retryable: the request may be sent again.
 	retryable bool
 	// client: the client caused the error or has disconnected; it is not logged.
@@ -188,6 +190,7 @@ type failure struct {
 // each tried once, within the route's timeout.
 func (f *proxyRequest) send(host string, try func(fresh bool) *failure) {
 	begun, fresh, sends := f.timeAt(f.turn.passed), false, 0
+	last := false
 	for {
 		fail := try(fresh)
 		if fail != nil && !fail.dial && !errors.Is(fail.err, targets.ErrAbandoned) {
@@ -216,10 +219,11 @@ func (f *proxyRequest) send(host string, try func(fresh bool) *failure) {
 			}
 			f.refuse(http.StatusBadRequest, "the request body could not be read")
 			return
-		case !fail.retryable || sends == sendsMax || time.Since(begun) >= f.route.Timeout:
+		case !fail.retryable || last || sends == sendsMax || time.Since(begun) >= f.route.Timeout:
 			f.fail(fail)
 			return
 		}
+		last = fail.stale
 		fresh = true // if one idle connection was closed, others probably were too
 		cut := fail.dial && (isTimeout(fail.err) || f.target.Standing() == peers.Unreached)
 		if fail.dial && !f.nextTarget(host) && (!cut || !f.outwait(host, begun)) || fail.lost && !f.betterTarget(host) {

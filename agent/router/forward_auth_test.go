@@ -121,7 +121,7 @@ func TestForwardAuthFailsClosed(t *testing.T) {
 
 func TestForwardAuthTriesOtherCopies(t *testing.T) {
 	g := newRig(t)
-	rt, _ := guarded(t, deadAddr(t), backend(t, loginServer), deadAddr(t))
+	rt, _ := guarded(t, refusing(t), backend(t, loginServer), refusing(t))
 	g.apply(rt)
 	for range 10 {
 		resp, _ := g.do("GET", "/", nil, sending("Cookie", "session=anna"))

@@ -25,8 +25,8 @@ type exchange struct {
 	*proxyRequest
 	control *http.ResponseController
 	upgrade string // protocol that the client wants to upgrade to, or ""
-	// kept holds the whole body if it is small enough to buffer for a retry; streamed bodies are not kept. sent: some
-	// of a streamed body may have reached a process.
+	// kept holds the whole body if it is small enough to buffer for a retry; streamed bodies are not kept. sent: a
+	// process has sent an interim response, or may have received some of a streamed body.
 	kept     []byte
 	streamed bool
 	sent     bool
@@ -178,7 +178,8 @@ func (x *exchange) stream(c *targets.Conn, head []byte) (keep bool, err error) {
 // clientError is an error on the client's side.
 type clientError struct{ error }
 
-// judge decides whether a failed attempt may be retried.
+// judge decides whether a failed attempt may be retried. A request that the process may have read is sent again only if
+// something other than the request can explain the failure.
 func (x *exchange) judge(c *targets.Conn, err error) *failure {
 	if c.Abandoned() {
 		return &failure{err: targets.ErrAbandoned, lost: true, retryable: true}
@@ -193,12 +194,15 @@ func (x *exchange) judge(c *targets.Conn, err error) *failure {
 		if fail.lost = errors.Is(early.Err, syscall.ETIMEDOUT); fail.lost {
 			x.target.SetSuspect()
 		}
+		fail.lost = fail.lost || x.target.IsRetired()
 		if c.Reused && !isTimeout(fail.err) {
 			x.target.Reuse.Record(0, false) // closed by the process just after the check
+			fail.stale = !fail.lost && !early.Unsent
 		}
-		fail.retryable = early.Unsent || x.repeatable() && !isTimeout(fail.err)
+		fail.retryable = early.Unsent || (fail.lost || fail.stale) && x.repeatable() && !isTimeout(fail.err)
 	} else if _, bad := errors.AsType[http1.Malformed](err); bad && c.Reused {
 		x.target.Reuse.Disable(time.Now()) // may be the rest of the previous response
+		fail.stale = true
 		fail.retryable = x.repeatable()
 	}
 	return fail
@@ -226,6 +230,7 @@ func (x *exchange) respond(c *targets.Conn, up *upload) (keep bool, err error) {
 		if up != nil {
 			up.start()
 		}
+		x.sent = true
 		x.forwardInterim(h)
 	}
 	if h.Status == http.StatusSwitchingProtocols {

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/netip"
 	"slices"
 	"syscall"
@@ -101,9 +102,13 @@ func (v *verifiers) send(question *http.Request, rt *routes.Route) (answer *http
 	}
 	err = fmt.Errorf("no process of %s is ready", key)
 	var tried []string
+	var asked string // the last copy that may have read the question
 	for try := 0; try < verifyTries && ctx.Err() == nil; try++ {
 		if now := v.table().Service(rt.Key); now != nil && now.Verifier != nil && now.Verifier.Key == key {
 			rt = now
+		}
+		if slices.Contains(rt.Verifier.Addrs, asked) { // no deployment has stopped it, so the request may have crashed it
+			break
 		}
 		left := bestAddrs(rt.Verifier.Addrs, tried, v.view())
 		if len(left) == 0 {
@@ -113,8 +118,10 @@ func (v *verifiers) send(question *http.Request, rt *routes.Route) (answer *http
 			}
 			continue
 		}
-		to := question.Clone(ctx) // its Host stays
-		to.URL.Host = left[rand.IntN(len(left))]
+		addr := left[rand.IntN(len(left))]
+		trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { asked = addr }}
+		to := question.Clone(httptrace.WithClientTrace(ctx, trace)) // its Host stays
+		to.URL.Host = addr
 		if answer, err = v.inside.RoundTrip(to); err == nil {
 			return answer, nil
 		}
