@@ -112,8 +112,14 @@ func (m *machine) backUp(a *app) api.BackupID {
 	return backup.ID
 }
 
-func (m *machine) get(a *app, path string) (string, error) {
-	answer, err := m.browser.Get("https://" + a.name + "." + rig.Domain + path)
+func (m *machine) get(a *app, path string) (string, error) { return m.send(a, http.MethodGet, path) }
+
+func (m *machine) send(a *app, method, path string) (string, error) {
+	request, err := http.NewRequest(method, "https://"+a.name+"."+rig.Domain+path, nil)
+	if err != nil {
+		return "", err
+	}
+	answer, err := m.browser.Do(request)
 	if err != nil {
 		return "", err
 	}
@@ -133,10 +139,10 @@ func (m *machine) expect(a *app, path, want string) error {
 	return err
 }
 
-// addRows commits rows in every database.
+// addRows commits rows in every database. It uses POST, because both the client and the router may repeat a GET.
 func (m *machine) addRows() {
 	for _, a := range m.apps[:databaseCount] {
-		page, err := m.get(a, "/add")
+		page, err := m.send(a, http.MethodPost, "/add")
 		check(m.T, err)
 		added, err := strconv.Atoi(page)
 		check(m.T, err)

@@ -22,7 +22,7 @@ func main() {
 		fmt.Fprintf(w, "%s version %s", os.Getenv("APP"), version)
 	})
 	http.HandleFunc("/count", db.handle("SELECT count(*) FROM notes WHERE app = "+app))
-	http.HandleFunc("/add", db.handle(`WITH added AS (
+	http.HandleFunc("POST /add", db.handle(`WITH added AS (
 		INSERT INTO notes SELECT `+app+`, repeat(md5(random()::text), 30) FROM generate_series(1, 500) RETURNING 1)
 		SELECT count(*) FROM added`))
 	// The row in this unlogged table is lost when Postgres recovers from a crash, even that of one backend.
