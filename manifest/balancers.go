@@ -49,7 +49,7 @@ func (l *loader) balancer(f tree.Field) Balancer {
 			Protocol: api.Scheme(strings.ToLower(p.Value.Get("protocol").String("tcp"))),
 		})
 	}
-	b.Whitelist = l.services.Whitelist("balancer "+tree.Short(f.Name), n)
+	b.Whitelist = l.services.Networks("balancer "+tree.Short(f.Name), n, "whitelist")
 	return b
 }
 

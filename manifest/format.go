@@ -21,6 +21,7 @@ const (
 	formatSync        = 14 // volumes receive the changes of a config
 	formatBackups     = 14 // files and caches have frequent backups and automatic restores
 	formatRenames     = 14 // data follows a renamed resource, service or volume
+	formatDenylist    = 15 // routers refuse the clients on a denylist
 )
 
 // unsupported is what the format of a rack does not support yet.

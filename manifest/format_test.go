@@ -3,6 +3,7 @@ package manifest_test
 import (
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"slipway/api"
@@ -73,6 +74,18 @@ func TestFormat(t *testing.T) {
 		slices.Sort(want)
 		if got := features(t, manifest.Options{Format: format}); !slices.Equal(got, want) {
 			t.Errorf("format %d: %q, want %q", format, got, want)
+		}
+	}
+}
+
+// An older router would ignore the list, so the rack must not accept it.
+func TestADenylistNeedsItsFormat(t *testing.T) {
+	t.Parallel()
+	const text = "services: {web: {port: 3000, denylist: 192.0.2.7}}"
+	for format, refused := range map[uint32]bool{0: false, state.FormatV05: true, state.FormatV06: false} {
+		_, err := manifest.Load(text, manifest.Options{Format: format})
+		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "slipway rack upgrade --finish") {
+			t.Errorf("format %d: %v", format, err)
 		}
 	}
 }

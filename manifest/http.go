@@ -66,6 +66,19 @@ func (l *loader) refusesHTTP(spec *api.ServiceSpec, n *tree.Node) bool {
 	return false
 }
 
+// checkDenylist reports a denylist that would keep nobody out.
+func (l *loader) checkDenylist(spec *api.ServiceSpec, n *tree.Node) {
+	switch {
+	case len(spec.Denylist) == 0:
+	case l.options.Format != 0 && l.options.Format < formatDenylist:
+		l.Problem(n, "service %s: denylist needs a newer format of the rack", spec.Name).
+			Hint("finish its upgrade: slipway rack upgrade --finish")
+	case !spec.Routed():
+		l.Warn(n, "service %s: denylist has no effect, because the router sends no HTTP requests to the service",
+			spec.Name)
+	}
+}
+
 // checkLoginKeys refuses a forwardAuth that is empty or misspelled. Other such keys are only a warning, but this one
 // would leave the service open to everybody.
 func (l *loader) checkLoginKeys(spec *api.ServiceSpec, n *tree.Node) {

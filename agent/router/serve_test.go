@@ -239,6 +239,51 @@ func TestHosts(t *testing.T) {
 	}
 }
 
+func TestDenylist(t *testing.T) {
+	t.Parallel()
+	g := newRig(t, trustLoopback)
+	rt := routeTo(backend(t, mirror))
+	rt.Denylist = []string{"192.0.2.7/32", "2001:db8::/64", "::ffff:198.51.100.0/120", "not a network"}
+	expect := func(statuses map[string]int) {
+		t.Helper()
+		g.apply(rt)
+		for client, want := range statuses {
+			if resp, _ := g.do("GET", "/", nil, sending("X-Forwarded-For", client)); resp.StatusCode != want {
+				t.Errorf("%s with the whitelist %v: %s, want %d", client, rt.Whitelist, resp.Status, want)
+			}
+		}
+	}
+	expect(map[string]int{
+		"192.0.2.7": 403, "::ffff:192.0.2.7": 403, "2001:db8::5": 403, "198.51.100.9": 403,
+		"192.0.2.8": 200, "2001:db8:1::5": 200,
+		"192.0.2.8, 192.0.2.7": 403, // the client has forged the first address
+	})
+	rt.Whitelist = []string{"192.0.2.0/24"}
+	expect(map[string]int{"192.0.2.7": 403, "192.0.2.8": 200, "203.0.113.1": 403})
+
+	g = newRig(t) // it does not believe the header
+	rt.Whitelist = nil
+	rt.Denylist = []string{"127.0.0.0/8"}
+	expect(map[string]int{"192.0.2.8": 403})
+}
+
+// Two services may run the same program, and that may ignore the case of a path.
+func TestADenylistCoversOtherSpellingsOfItsPath(t *testing.T) {
+	t.Parallel()
+	g := newRig(t)
+	admin := routeTo(backend(t, mirror))
+	admin.Key.Service = "admin"
+	admin.Hosts = nil
+	admin.Paths = []api.HostPath{{Host: "app.test", Path: "/admin"}}
+	admin.Denylist = []string{"127.0.0.0/8"}
+	g.apply(routeTo(backend(t, mirror)), admin)
+	for path, want := range map[string]int{"/": 200, "/admin": 403, "/ADMIN": 400} {
+		if resp, _ := g.get(path); resp.StatusCode != want {
+			t.Errorf("%s: %s, want %d", path, resp.Status, want)
+		}
+	}
+}
+
 func TestWhitelist(t *testing.T) {
 	t.Parallel()
 	g := newRig(t)

@@ -62,7 +62,7 @@ func (s *site) evades(path string, found pathRoute) bool {
 	})
 }
 
-func (rt *Route) guarded() bool { return rt.restricted || rt.Web.Private() }
+func (rt *Route) guarded() bool { return rt.restricted || len(rt.denied) > 0 || rt.Web.Private() }
 
 // CookieBelow limits a session cookie to the path of its service, so that it does not replace that of another one.
 func CookieBelow(cookie, prefix string) string {

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/netip"
+	"slices"
 	"time"
 
 	"slipway/agent/router/clients"
@@ -38,6 +39,7 @@ type Route struct {
 	// restricted routes accept only clients from the allowed networks. If allowed is empty, they accept nobody.
 	restricted bool
 	allowed    []netip.Prefix
+	denied     []netip.Prefix // refused even if they are allowed
 	targets    []*targets.Target
 	// sessions maps the tokens in session cookies to targets; nil if the route is not sticky. tokens maps a target to
 	// the token for new cookies.
@@ -93,6 +95,17 @@ func (c *Compiler) route(rs api.Route, problem func(string, ...any)) *Route {
 		}
 		rt.allowed = append(rt.allowed, p)
 	}
+	for _, s := range rs.Denylist {
+		p, err := clients.ParseNetwork(s)
+		if err != nil {
+			problem("%s: denylist entry %q is not a network", rs.Key, s)
+			continue
+		}
+		if p.Addr().Is4In6() { // some apps log IPv4 clients as ::ffff:192.0.2.7
+			p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-96)
+		}
+		rt.denied = append(rt.denied, p)
+	}
 	if rs.Sticky {
 		rt.sessions = make(map[string]*targets.Target)
 		rt.tokens = make(map[*targets.Target]string)
@@ -127,12 +140,12 @@ func (rt *Route) divide(s *Split) {
 	}
 }
 
-// Public reports whether the route admits clients at any address.
+// Public reports whether the route is open to strangers. A denylist does not change that.
 func (rt *Route) Public() bool { return !rt.restricted }
 
 // Admits reports whether a client at an address may use the route.
 func (rt *Route) Admits(remote string) bool {
-	if !rt.restricted {
+	if !rt.restricted && len(rt.denied) == 0 {
 		return true
 	}
 	addr, err := netip.ParseAddr(remote)
@@ -140,12 +153,8 @@ func (rt *Route) Admits(remote string) bool {
 		return false
 	}
 	addr = addr.Unmap().WithZone("") // no network contains an address with a zone
-	for _, p := range rt.allowed {
-		if p.Contains(addr) {
-			return true
-		}
-	}
-	return false
+	covers := func(p netip.Prefix) bool { return p.Contains(addr) }
+	return !slices.ContainsFunc(rt.denied, covers) && (!rt.restricted || slices.ContainsFunc(rt.allowed, covers))
 }
 
 // Side returns the part of a divided route with the release that a client gets, or the whole route if all copies of

@@ -109,6 +109,7 @@ func networkKeys() Keys {
 		"websocketTimeout":    seconds(1, dayMax).slipwayOnly(),
 		"tls":                 tableOf(Keys{"redirect": flag()}).v3(),
 		"whitelist":           name().or(listOf(name())).v3(),
+		"denylist":            name().or(listOf(name())).slipwayOnly(),
 		"links":               listOf(name()).v2(),
 		"certificate": tableOf(Keys{
 			"id":       name(),

@@ -49,7 +49,8 @@ func (l *Loader) Read(f tree.Field) api.ServiceSpec {
 	l.ports(spec, n)
 	l.domains(spec, n)
 	l.redirects(spec, n)
-	spec.Whitelist = l.Whitelist("service "+f.Name, n)
+	spec.Whitelist = l.Networks("service "+f.Name, n, "whitelist")
+	spec.Denylist = l.Networks("service "+f.Name, n, "denylist")
 	l.certificate(spec, n.Get("certificate"))
 	l.hostPorts(spec, n)
 	l.scale(spec, n)
@@ -119,16 +120,16 @@ func (l *Loader) agent(spec *api.ServiceSpec, n *tree.Node) {
 	}
 }
 
-// Whitelist reads the address ranges that may connect to what is described by whose.
-func (l *Loader) Whitelist(whose string, n *tree.Node) (cidrs []string) {
-	for _, item := range n.Get("whitelist").Elements() {
+// Networks reads the address ranges under a key of the service or balancer that whose describes.
+func (l *Loader) Networks(whose string, n *tree.Node, key string) (cidrs []string) {
+	for _, item := range n.Get(key).Elements() {
 		for s := range strings.SplitSeq(item.String(""), ",") {
 			s = strings.TrimSpace(s)
 			cidr, ok := values.ParseNet(s)
 			switch {
 			case s == "":
 			case !ok:
-				l.Problem(item, "%s whitelist %s is not a valid cidr range", whose, tree.Short(item.Source)).
+				l.Problem(item, "%s %s %s is not a valid cidr range", whose, key, tree.Short(item.Source)).
 					Hint("write a range such as 10.0.0.0/8, or an address")
 			default:
 				cidrs = append(cidrs, cidr)
