@@ -169,7 +169,9 @@ func (rt *Route) Side(client string, tried []*targets.Target) *Route {
 
 // Choose returns the target in the session cookie of a request if there is one, otherwise the least busy, or nil if all
 // were tried. It avoids copies that fail. cookie is a new session cookie, or "".
-func (rt *Route) Choose(r *http.Request, tried []*targets.Target, from clients.Info) (tg *targets.Target, cookie string) {
+func (rt *Route) Choose(
+	r *http.Request, tried []*targets.Target, from clients.Info,
+) (tg *targets.Target, cookie string) {
 	if rt.sessions == nil {
 		return rt.pickWorking(tried), ""
 	}
