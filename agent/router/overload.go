@@ -25,7 +25,8 @@ func (f *proxyRequest) awaitTurn(host string) bool {
 	if f.route.Overload == nil || f.r.URL.Path == HealthPath {
 		return true
 	}
-	if f.route.Outliers.Ejected(f.target.ID.Process) { // it is idle, and only this probe can bring it back
+	// Only a probe can bring an ejected copy back. The sessions that it has kept wait for their turn like all others.
+	if f.route.Outliers.Ejected(f.target.ID.Process) && !f.route.HasSession(f.r, f.target) {
 		return true
 	}
 	f.turn.gate = f.route.Overload
