@@ -19,13 +19,15 @@ import (
 )
 
 // realServers run the apps of testdata/overload on the socket in descriptor 3. A long poll takes one of gunicorn's
-// four workers, and costs Node nothing.
+// four workers, and costs Node nothing. late is the share of requests whose clients may give up under overload: a busy
+// Node accepts new connections so slowly that some of the requests that the router sends get stuck.
 var realServers = []struct {
 	command []string
 	pollers int
+	late    float64
 }{
-	{[]string{"gunicorn", "--workers", "4", "--bind", "fd://3", "app:app"}, 1},
-	{[]string{"node", "app.js"}, 200},
+	{[]string{"gunicorn", "--workers", "4", "--bind", "fd://3", "app:app"}, 1, 0.01},
+	{[]string{"node", "app.js"}, 200, 0.12},
 }
 
 // serveWith starts a server, and returns its address.
@@ -176,7 +178,8 @@ func TestRealServersUnderOverload(t *testing.T) {
 				capacity, addr := capacityOf(t, app), behindRouter(t, app)
 				first, then := overloadAt(t, addr, capacity, patience)
 				t.Logf("capacity %.0f a second; statuses at first %v, then %v", capacity, first, then)
-				if ok, shed := then[200], then[503]; ok < shed/2 || shed < ok/2 || then[0] > ok/10 {
+				ok, shed, late := then[200], then[503], then[0]
+				if ok < shed/2 || shed < ok/2 || float64(late) > server.late*float64(ok+shed+late) {
 					t.Error("about half of the requests should be answered, and the others refused")
 				}
 				after := newCrowd(t, addr, patience)
