@@ -21,7 +21,7 @@ func TestConditionsOfOldAndNewAgents(t *testing.T) {
 		"an older agent": {14, 13, nil, 1},
 		"an older rack":  {13, 14, hung, 0},
 	} {
-		s := statetest.NewWith(t, statetest.Options{PreviousFormat: c.rack < state.FormatNewest})
+		s := statetest.NewWith(t, statetest.Options{PreviousFormat: c.rack < state.FormatV05})
 		n := api.Node{ID: "n1", Name: "n1", Capacity: api.Amount{CPU: 1000, Memory: api.GiB},
 			Attributes: map[string]string{api.AttributeFormat: strconv.Itoa(c.agent), api.AttributeDNSBlocked: "true"}}
 		s.Must(state.RegisterNode{Node: n})
