@@ -8,8 +8,9 @@ import (
 	"slipway/api"
 )
 
-// Reclaim gives up an old build with its releases, or an old backup, because a disk is low on space. It is rejected
-// unless Spare has it, so whatever came into use since the leader's decision stays.
+// Reclaim gives up an old build with its releases, or the local copy of a dump that the bucket has, because a disk is
+// low on space. It is rejected unless Spare has it, so whatever came into use since the leader's decision stays.
+// Before FormatV06, it also deletes the only copy of an old backup. Only a leader of version 0.5 asks for that.
 type Reclaim struct {
 	App    api.AppName
 	Build  api.BuildID  `json:",omitzero"`
@@ -40,10 +41,24 @@ func (v *View) Spare(a *api.App, now time.Time) map[Reclaim]bool {
 			spare[Reclaim{App: a.Name, Build: b.ID}] = true
 		}
 	}
-	for _, cmd := range append(v.spareDumps(a.Name, now), v.spareVolumeBackups(a.Name, now)...) {
-		spare[cmd] = true
+	for _, b := range v.OldDumps(a.Name, now) {
+		if b.Elsewhere != "" {
+			spare[Reclaim{App: a.Name, Backup: b.ID}] = true
+		}
 	}
 	return spare
+}
+
+// spareInV05 reports whether version 0.5 accepts a command that deletes a backup.
+func (v *View) spareInV05(a *api.App, cmd Reclaim, now time.Time) bool {
+	if v.Format() != FormatV05 || a.Deleting || a.Rename != nil || cmd.Build != "" {
+		return false
+	}
+	if cmd.Volume == "" {
+		return slices.ContainsFunc(v.OldDumps(a.Name, now), func(b *api.Backup) bool { return b.ID == cmd.Backup })
+	}
+	old := v.OldVolumeBackups(a.Name, now)[cmd.Volume]
+	return slices.ContainsFunc(old, func(b api.VolumeBackup) bool { return b.ID == cmd.Backup })
 }
 
 // neededBuilds returns the builds that an app runs, may be about to run, or would roll back to.
@@ -140,8 +155,8 @@ func (v *View) previousReleases(a *api.App) (previous []api.ReleaseID) {
 	return previous
 }
 
-// spareDumps returns the dumps that are older than their database's newest proved dump, and that nothing needs.
-func (v *View) spareDumps(app api.AppName, now time.Time) (spare []Reclaim) {
+// OldDumps returns the dumps that are older than their database's newest proved dump, and that nothing needs.
+func (v *View) OldDumps(app api.AppName, now time.Time) (old []*api.Backup) {
 	needed := v.neededBackups(app, now)
 	proved := map[api.ResourceName]bool{}
 	for _, b := range v.Backups(app, "") {
@@ -149,18 +164,19 @@ func (v *View) spareDumps(app api.AppName, now time.Time) (spare []Reclaim) {
 			continue
 		}
 		if proved[b.Resource] && b.Status != api.BackupRunning && !needed[b.ID] && !now.Before(b.Expires) {
-			spare = append(spare, Reclaim{App: app, Backup: b.ID})
+			old = append(old, b)
 		}
 		proved[b.Resource] = proved[b.Resource] || b.Status == api.BackupProved && b.Before == ""
 	}
-	return spare
+	return old
 }
 
-// spareVolumeBackups is spareDumps for volumes. A rack with a bucket has none: the bucket would lose them too.
-func (v *View) spareVolumeBackups(app api.AppName, now time.Time) (spare []Reclaim) {
+// OldVolumeBackups is OldDumps for volumes. A rack with a bucket has none: the bucket would lose them too.
+func (v *View) OldVolumeBackups(app api.AppName, now time.Time) map[api.VolumeID][]api.VolumeBackup {
 	if _, ok := v.BackupStore(); ok {
 		return nil
 	}
+	old := map[api.VolumeID][]api.VolumeBackup{}
 	needed := v.neededBackups(app, now)
 	for _, r := range v.Volumes(app) {
 		proved := false
@@ -169,12 +185,12 @@ func (v *View) spareVolumeBackups(app api.AppName, now time.Time) (spare []Recla
 				continue
 			}
 			if proved && !needed[b.ID] && !now.Before(b.Expires) {
-				spare = append(spare, Reclaim{App: app, Backup: b.ID, Volume: r.ID})
+				old[r.ID] = append(old[r.ID], b)
 			}
 			proved = proved || b.Status == api.BackupProved && b.Before == ""
 		}
 	}
-	return spare
+	return old
 }
 
 // neededBackups returns the backups that are being restored or may be about to, and those that can undo a restore or a
@@ -213,7 +229,7 @@ func (v *View) neededBackups(app api.AppName, now time.Time) map[api.BackupID]bo
 
 func (cmd Reclaim) apply(c *change) *api.Error {
 	switch a, ok := c.App(cmd.App); {
-	case !ok || !c.Spare(a, c.at)[cmd]:
+	case !ok || !c.Spare(a, c.at)[cmd] && !c.spareInV05(a, cmd, c.at):
 		return api.Errorf(api.CodeConflict, "%s%s of app %q is needed, or was deleted", cmd.Build, cmd.Backup, cmd.App)
 	case cmd.Volume != "":
 		return c.reclaimVolumeBackup(cmd)

@@ -78,11 +78,15 @@ func (m *model) backUp(t *rapid.T) {
 
 func (m *model) reclaimBackups(t *rapid.T) {
 	for _, b := range m.View().Backups("shop", "") {
-		result := m.Try(state.Reclaim{App: "shop", Backup: b.ID})
+		cmd := state.Reclaim{App: "shop", Backup: b.ID}
+		if a, _ := m.View().App("shop"); m.View().Spare(a, m.Now)[cmd] && b.Elsewhere == "" {
+			t.Fatalf("the leader would delete the only copy of backup %s", b.ID)
+		}
+		result := m.Try(cmd)
 		after, exists := m.View().Backup(state.BackupName(b))
 		local := exists && !after.OnlyInBucket()
 		switch {
-		case local != slices.Contains(m.backups, b.ID):
+		case local != (slices.Contains(m.backups, b.ID) || b.Elsewhere == "" && m.View().Format() >= state.FormatV06):
 			t.Fatalf("backup %s is on the servers: %v; they must keep %v", b.ID, local, m.backups)
 		case b.Elsewhere != "" && !exists:
 			t.Fatalf("the bucket loses backup %s", b.ID)
@@ -94,7 +98,10 @@ func (m *model) reclaimBackups(t *rapid.T) {
 
 func TestWhatIsNeededIsNeverReclaimed(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		m := &model{Rack: statetest.NewWith(t, statetest.Options{Tick: time.Hour, Actor: "rack"})}
+		m := &model{Rack: statetest.NewWith(t, statetest.Options{Tick: time.Hour, Actor: "rack", PreviousFormat: true})}
+		// In the format of version 0.5, the commands of its leaders must keep their effect.
+		format := rapid.SampledFrom([]uint32{state.FormatV05, state.FormatNewest}).Draw(t, "format")
+		m.Must(state.RaiseFormat{To: format})
 		m.Must(state.CreateApp{App: api.App{Name: "shop"}})
 		m.build(t)
 		t.Repeat(map[string]func(*rapid.T){
@@ -102,4 +109,36 @@ func TestWhatIsNeededIsNeverReclaimed(t *testing.T) {
 			"back up": m.backUp, "reclaim backups": m.reclaimBackups,
 		})
 	})
+}
+
+// TestOnlyVersion05ReclaimsVolumeBackups: its commands must replay, but this version neither proposes nor accepts them.
+func TestOnlyVersion05ReclaimsVolumeBackups(t *testing.T) {
+	for format, want := range map[uint32]int{state.FormatV05: 1, state.FormatNewest: 3} {
+		r := statetest.NewWith(t, statetest.Options{Tick: time.Hour, PreviousFormat: true})
+		spec := api.ServiceSpec{Name: "resource-db", Resource: "postgres"}
+		spec.Volumes = []api.Volume{{Name: "data", Path: "/data"}}
+		r.Must(state.RaiseFormat{To: format}, state.CreateApp{App: api.App{Name: "shop"}},
+			state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{spec}}},
+			state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}},
+			state.BeginRestore{ // the shortest way to a volume
+				Key: api.ServiceKey{App: "shop", Service: spec.Name}, Point: &api.Point{Base: "K0"},
+				Suffix: "abcdefghij",
+			})
+		volume := r.View().Volumes("shop")[0].ID
+		ids := []api.BackupID{"K1", "K2", "K3"}
+		for _, id := range ids {
+			b := api.VolumeBackup{ID: id, Status: api.BackupProved, Created: r.Now}
+			r.Must(state.EndVolumeBackup{App: "shop", Volume: volume, Backup: b})
+		}
+		a, _ := r.View().App("shop")
+		if spare := r.View().Spare(a, r.Now); len(spare) > 0 {
+			t.Errorf("format %d: the leader would delete %v", format, spare)
+		}
+		for _, id := range ids {
+			r.Try(state.Reclaim{App: "shop", Volume: volume, Backup: id})
+		}
+		if left := r.View().Volumes("shop")[0].Backups; len(left) != want || left[0].ID != "K3" {
+			t.Errorf("format %d: %+v is left", format, left)
+		}
+	}
 }
