@@ -46,15 +46,10 @@ func (p *pressure) observe(f *fileSystem, now time.Time) bool {
 // short reports whether the file system has reached the first threshold.
 func (f *fileSystem) short() bool { return f.usable() < f.At(space.Caches) }
 
-// forPlan returns the disk as space.Plan should see it. A lack of inodes costs only what can be rebuilt. On a full
-// disk, logs do not wait for space.Patience, but give up just enough to get well clear of that level.
-func (f *fileSystem) forPlan(peak api.Bytes) space.Disk {
-	d := f.Disk
-	d.Free = f.usable()
-	d.Peak = max(peak, f.Free)
-	if f.Free <= f.At(space.Full) {
-		missing := 2*f.At(space.Full) - f.Free
-		d.Peak = min(d.Peak, f.At(space.History)-missing)
+// plan returns what to delete now, in order. A lack of inodes costs only what can be rebuilt.
+func (f *fileSystem) plan(peak api.Bytes, uses []api.DiskUse) []space.Cut {
+	if cuts := space.Plan(space.Disk{Size: f.Size, Free: f.usable()}, uses); len(cuts) > 0 {
+		return cuts
 	}
-	return d
+	return space.Losses(space.Disk{Size: f.Size, Free: f.Free, Peak: peak}, uses)
 }

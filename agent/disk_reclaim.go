@@ -33,7 +33,7 @@ type spaceKeeper struct {
 	due       atomic.Bool       // the next measurement gets a plan, however much is free
 }
 
-// keepSpace carries out space.Plan for each file system, and removes old images, until ctx ends. It needs no server.
+// keepSpace carries out the plan for each file system, and removes old images, until ctx ends. It needs no server.
 func (a *Agent) keepSpace(ctx context.Context) {
 	pressures := map[string]*pressure{}
 	a.space.due.Store(true) // an earlier version may have left more than the budgets allow
@@ -80,7 +80,7 @@ func (a *Agent) makeRoom(ctx context.Context, f fileSystem, peak api.Bytes) erro
 		if err != nil {
 			return errors.Join(failed, err)
 		}
-		cuts := space.Plan(now.forPlan(peak), uses)
+		cuts := now.plan(peak, uses)
 		if len(cuts) == 0 {
 			break
 		}

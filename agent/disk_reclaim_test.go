@@ -78,7 +78,7 @@ func (d *fakeDisk) TrimCache(_ context.Context, bytes api.Bytes) error {
 
 func (d *fakeDisk) DiskUse(map[api.ProcessID]bool, time.Time) []api.DiskUse {
 	size := d.with(func(s *diskState) { s.logScans++ }).logs
-	return []api.DiskUse{{Kind: api.DiskLogs, App: "shop", Size: size, Reclaimable: size}}
+	return []api.DiskUse{{Kind: api.DiskLogs, App: "shop", Size: size, Reclaimable: size, OnlyCopy: true}}
 }
 
 func (d *fakeDisk) Trim(_ map[api.ProcessID]bool, _ time.Time, _ api.AppName, bytes api.Bytes) error {
@@ -131,9 +131,11 @@ func TestWhatANodeGivesUp(t *testing.T) {
 		"plenty of room":   {diskState{cache: 15 * p, logs: 20 * p}, 15 * p, 20 * p, 20 * p},
 		"oversized cache":  {diskState{cache: 50 * p}, 15 * p, 0, 0},
 		"cache goes first": {diskState{data: 66 * p, cache: 30 * p, logs: 4 * p}, 5 * p, 4 * p, 4 * p},
-		"logs wait":        {diskState{data: 86 * p, cache: 5 * p, logs: 4 * p}, 0, 4 * p, p},
-		"full":             {diskState{data: 95 * p, logs: 5 * p}, 0, 3 * p, 0},
-		"cache is stuck":   {diskState{data: 65 * p, cache: 30 * p, logs: 5 * p, cacheFails: true}, 30 * p, 3 * p, 0},
+		"no shortage":      {diskState{data: 69 * p, logs: 20 * p}, 0, 20 * p, 20 * p},
+		"logs wait":        {diskState{data: 86 * p, cache: 5 * p, logs: 5 * p}, 0, 5 * p, p},
+		"too few logs":     {diskState{data: 90 * p, logs: 4 * p}, 0, 4 * p, 4 * p},
+		"full":             {diskState{data: 92 * p, logs: 8 * p}, 0, 6 * p, p},
+		"cache is stuck":   {diskState{data: 62 * p, cache: 30 * p, logs: 8 * p, cacheFails: true}, 30 * p, 6 * p, p},
 		"no inodes":        {diskState{cache: 10 * p, logs: 4 * p, usedInodes: 1000}, 0, 4 * p, 4 * p},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -8,6 +8,8 @@ type DiskReport struct {
 	Disks    []MachineDisk `json:"disks"`
 	// Deleted is the data that can still be brought back, and that an admin may remove early.
 	Deleted []DeletedData `json:"deleted,omitempty"`
+	// OldBackups are the backups that have a newer proved one. They are deleted early only if an admin asks for that.
+	OldBackups []DeletedData `json:"old_backups,omitempty"`
 	// Problems says what could not be measured or freed.
 	Problems []string `json:"problems,omitempty"`
 }
@@ -24,7 +26,7 @@ type MachineDisk struct {
 // Used returns the space that is not free.
 func (d MachineDisk) Used() Bytes { return d.Size - d.Free }
 
-// DeletedData is a deleted app, or an older generation of a volume.
+// DeletedData is a deleted app, an older generation of a volume, or an old backup.
 type DeletedData struct {
 	// ID names it in a request to free space. No other data ever gets the same ID.
 	ID      string  `json:"id"`

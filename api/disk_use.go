@@ -36,6 +36,8 @@ type DiskUse struct {
 	Size Bytes   `json:"size"`
 	// Reclaimable is the part of Size that the rack may delete by itself when it needs space.
 	Reclaimable Bytes `json:"reclaimable,omitempty"`
+	// OnlyCopy means that some of the reclaimable data cannot be rebuilt, and is not in the rack's bucket either.
+	OnlyCopy bool `json:"only_copy,omitempty"`
 }
 
 // DiskUsage describes one file system of a machine.

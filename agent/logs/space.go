@@ -30,6 +30,7 @@ func (s *Store) DiskUse(known map[api.ProcessID]bool, now time.Time) []api.DiskU
 		use.Size += api.Bytes(x.size)
 		if x.reclaimable(now) {
 			use.Reclaimable += api.Bytes(x.size)
+			use.OnlyCopy = true
 		}
 		uses[use.App] = use
 	}

@@ -122,27 +122,51 @@ func TestAFillingServerGivesUpTheLeastValuableDataFirst(t *testing.T) {
 		}
 		d.shows(api.DiskImages, "staging", 5, 3) // a short spike loses nothing
 
-		d.leave(14*api.MiB+api.MiB/2, 8*time.Minute)
-		d.shows(api.DiskImages, "staging", 4, 2)
-		d.shows(api.DiskBackups, "shop", 3, 2)
+		d.leave(6*api.MiB, 18*time.Minute)
+		d.shows(api.DiskImages, "staging", 5, 3) // they could not end the shortage
+
+		d.leave(14*api.MiB+api.MiB/2, 18*time.Minute)
+		d.shows(api.DiskImages, "staging", 3, 1)
 		for _, ref := range []string{"v1", string(releases[4].ID)} {
 			_, err := d.Rollback(d.ctx, "staging", ref)
 			says(t, err, "was deleted, because it was old or its disk space was needed")
 		}
 
-		d.leave(0, 8*time.Minute)
-		d.shows(api.DiskImages, "staging", 2, 0)
-		d.shows(api.DiskBackups, "shop", 1, 0)
+		d.leave(0, 2*time.Hour)
+		d.shows(api.DiskBackups, "shop", 3, 0)
 		d.stopServer()
 		d.startServer()
 		told := strings.Join(d.trouble("disk/rack", "pruned").Evidence, "\n")
-		if !strings.Contains(told, "release v3") || !strings.Contains(told, string(backups[2])) {
+		if !strings.Contains(told, "release v2") || strings.Contains(told, "backup") {
 			t.Errorf("the status says:\n%s", told)
 		}
 		back, err := d.Rollback(d.ctx, "staging", "v4")
 		d.must(nil, err)
 		succeeded(d.rack, d.end("staging", back.ID))
 		d.must(d.restoreVolume("shop", client.VolumeRestore{Volume: d.volume().ID}))
+	})
+}
+
+func TestOldBackupsAreDeletedOnlyByName(t *testing.T) {
+	onServerDisk(t, []string{"n1"}, func(d *serverDisk) {
+		backups := d.backUpShop(3)
+		d.leave(0, 8*time.Minute)
+		report, err := d.Disks(d.ctx, false)
+		d.must(nil, err)
+		d.must(d.FreeDisks(d.ctx, report.Deleted)) // all that a client of version 0.5 asks for
+		d.shows(api.DiskBackups, "shop", 3, 0)
+		if len(report.OldBackups) != 2 || !strings.Contains(report.OldBackups[1].Summary, string(backups[0])) {
+			t.Fatalf("want all but the newest backup: %+v", report.OldBackups)
+		}
+
+		// The second backup is now the newest one, so an earlier list must not remove it.
+		d.must(nil, d.DeleteVolumeBackup(d.ctx, "shop", d.volume().ID, backups[2]))
+		after, err := d.FreeDisks(d.ctx, report.OldBackups)
+		d.must(nil, err)
+		if left := d.volume().Backups; len(left) != 1 || left[0].ID != backups[1] || len(after.Problems) > 0 {
+			t.Errorf("%+v is left: %q", left, after.Problems)
+		}
+		d.shows(api.DiskBackups, "shop", 1, 0)
 	})
 }
 

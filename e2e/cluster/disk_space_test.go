@@ -83,7 +83,7 @@ func TestTheBuildCacheGivesWay(t *testing.T) {
 	m.Await("a cache within its budget", time.Minute, func() (string, bool) {
 		d := m.measure()
 		taken := free - d.Free
-		return taken.String(), taken > api.GiB && taken < d.Budget(api.DiskBuildCache)+256*api.MiB
+		return taken.String(), taken > api.GiB && taken < d.Budget()+256*api.MiB
 	})
 	m.Servers()[0].Stop()
 	m.fillUp()

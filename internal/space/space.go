@@ -1,8 +1,8 @@
 // Package space decides how a disk is shared: what is deleted next, and what is refused. It has all thresholds for
 // free space, so that their order holds: what can be rebuilt is deleted before anything is lost or refused.
 //
-// A server and a node may share a disk, and each must work without the other. So each calls Plan with what it stores.
-// The thresholds keep the order between the two, and Window gives the other one time to act.
+// A server and a node may share a disk, and each must work without the other. So each calls Plan and Losses with
+// what it stores. The thresholds keep the order between the two, and Window gives the other one time to act.
 package space
 
 import (
@@ -27,11 +27,9 @@ type Threshold int
 
 // The thresholds, in the order in which a filling disk reaches them.
 const (
-	Caches     Threshold = 25 // unused images and the build cache are deleted, and all budgets apply
-	Releases   Threshold = 15 // the images of old releases are deleted
-	History    Threshold = 13 // old logs are deleted, and restore windows shrink
+	Caches     Threshold = 25 // unused images and the build cache are deleted
+	Releases   Threshold = 15 // old releases and local copies of what the bucket has are deleted
 	NearlyFull Threshold = 10 // new processes go to other nodes
-	Backups    Threshold = 7  // old backups are deleted
 	Reserve    Threshold = 5  // no more backups are stored
 	Images     Threshold = 2  // no more images are stored; until then, users can deploy a fix
 	Full       Threshold = 1
@@ -46,36 +44,9 @@ func (d Disk) At(t Threshold) api.Bytes { return min(d.Size, largeDisk) * api.By
 // Room returns how much more may be stored before the disk reaches its reserve.
 func (d Disk) Room() api.Bytes { return max(0, d.Free-d.At(Reserve)) }
 
-// rule says when one kind of data is deleted.
-type rule struct {
-	kind api.DiskKind
-	// below is the free space that it must leave, and budget the most that it may take, in percent of the whole disk.
-	below       Threshold
-	budget      api.Bytes
-	rebuildable bool
-}
-
-// rules are in the order of deletion. Kinds that have no rule are never deleted for lack of space.
-var rules = []rule{
-	{api.DiskGarbage, Caches, 100, true},
-	{api.DiskUnpacked, Caches, 100, true},
-	{api.DiskBuildCache, Caches, 15, true},
-	{api.DiskImages, Releases, 15, false},
-	{api.DiskLogs, History, 5, false},
-	{api.DiskHistory, History, 25, false},
-	{api.DiskBackups, Backups, 100, false},
-}
-
-// Budget returns the share of the disk for a kind of data. Data that cannot be rebuilt may exceed it while the disk
-// has plenty of room.
-func (d Disk) Budget(kind api.DiskKind) api.Bytes {
-	for _, r := range rules {
-		if r.kind == kind {
-			return d.Size * r.budget / 100
-		}
-	}
-	return d.Size
-}
+// Budget returns the share of the disk that the build cache may take. Release images have the same share, but may
+// exceed it while the disk has plenty of room.
+func (d Disk) Budget() api.Bytes { return d.Size * 15 / 100 }
 
 // Cut asks the owner of some data to delete about this much of its reclaimable part, oldest first.
 type Cut struct {
@@ -84,44 +55,82 @@ type Cut struct {
 	Bytes api.Bytes
 }
 
-// Plan returns what to delete now, in order.
-func Plan(d Disk, uses []api.DiskUse) []Cut {
-	var cuts []Cut
-	var freed api.Bytes
-	for _, r := range rules {
-		own, size := ofKind(uses, r.kind)
-		wanted := r.excess(d, size, freed)
-		for _, u := range own {
-			if n := min(wanted, u.Reclaimable); n > 0 {
-				cuts = append(cuts, Cut{u.Kind, u.App, n})
-				wanted -= n
-				freed += n
-			}
+// Plan returns which caches and garbage to delete now, in order.
+func Plan(d Disk, uses []api.DiskUse) (cuts []Cut) {
+	for _, kind := range []api.DiskKind{api.DiskGarbage, api.DiskUnpacked, api.DiskBuildCache} {
+		own, size := ofKinds(uses, kind)
+		wanted := d.At(Caches) - d.Free - Total(cuts)
+		if kind == api.DiskBuildCache {
+			wanted = max(wanted, size-d.Budget())
+		}
+		cuts = append(cuts, take(own, wanted)...)
+	}
+	return cuts
+}
+
+// shortages are the levels below which data that is not a cache may be deleted. Each ends at a higher level, so that
+// it does not return at once.
+var shortages = []struct{ below, until Threshold }{{Releases, 16}, {NearlyFull, 13}, {Reserve, 7}, {Images, 3}}
+
+// Losses returns what to delete that is not a cache. It ends the first shortage that it can end completely. If there is
+// none, it only applies the budget for release images.
+func Losses(d Disk, uses []api.DiskUse) []Cut {
+	peak := max(d.Free, d.Peak)
+	all, _ := ofKinds(uses, api.DiskImages, api.DiskHistory, api.DiskBackups, api.DiskLogs)
+	replaceable := slices.DeleteFunc(slices.Clone(all), func(u api.DiskUse) bool { return u.OnlyCopy })
+	irreplaceable := slices.DeleteFunc(all, func(u api.DiskUse) bool { return !u.OnlyCopy })
+	for _, s := range shortages {
+		candidates := replaceable
+		if s.below <= NearlyFull {
+			candidates = slices.Concat(replaceable, irreplaceable)
+		}
+		wanted := d.At(s.until) - d.Free
+		if cuts := take(candidates, wanted); peak < d.At(s.below) && Total(cuts) == wanted {
+			return cuts
+		}
+	}
+	if d.Free <= d.At(Full) { // writes are failing, so logs do not wait for Patience
+		logs, _ := ofKinds(uses, api.DiskLogs)
+		wanted := d.At(2*Full) - d.Free
+		if cuts := take(logs, wanted); Total(cuts) == wanted {
+			return cuts
+		}
+	}
+	images, size := ofKinds(uses, api.DiskImages)
+	return take(images, min(size-d.Budget(), d.At(Caches)-peak))
+}
+
+// take returns cuts that free up to the wanted space, from the first uses.
+func take(uses []api.DiskUse, wanted api.Bytes) (cuts []Cut) {
+	for _, u := range uses {
+		if n := min(wanted, u.Reclaimable); n > 0 {
+			cuts = append(cuts, Cut{u.Kind, u.App, n})
+			wanted -= n
 		}
 	}
 	return cuts
 }
 
-// excess returns how much of a kind should be deleted, after the earlier rules have freed some space.
-func (r rule) excess(d Disk, size, freed api.Bytes) api.Bytes {
-	over := size - d.Budget(r.kind)
-	if r.rebuildable {
-		return max(over, d.At(r.below)-d.Free-freed)
+// Total returns the space that some cuts free.
+func Total(cuts []Cut) (sum api.Bytes) {
+	for _, c := range cuts {
+		sum += c.Bytes
 	}
-	free := max(d.Free, d.Peak) + freed
-	return max(min(over, d.At(Caches)-free), d.At(r.below)-free)
+	return sum
 }
 
-// ofKind returns the uses of one kind and their total size. The app with the most to give comes first.
-func ofKind(uses []api.DiskUse, kind api.DiskKind) (own []api.DiskUse, size api.Bytes) {
+// ofKinds returns the uses of some kinds in that order, and their total size. Within a kind, the app with the most to
+// give comes first.
+func ofKinds(uses []api.DiskUse, kinds ...api.DiskKind) (own []api.DiskUse, size api.Bytes) {
 	for _, u := range uses {
-		if u.Kind == kind {
+		if slices.Contains(kinds, u.Kind) {
 			own = append(own, u)
 			size += u.Size
 		}
 	}
 	slices.SortFunc(own, func(a, b api.DiskUse) int {
-		return cmp.Or(cmp.Compare(b.Reclaimable, a.Reclaimable), cmp.Compare(a.App, b.App))
+		byKind := slices.Index(kinds, a.Kind) - slices.Index(kinds, b.Kind)
+		return cmp.Or(byKind, cmp.Compare(b.Reclaimable, a.Reclaimable), cmp.Compare(a.App, b.App))
 	})
 	return own, size
 }

@@ -93,8 +93,7 @@ func (c contents) dump(b *api.Backup) reclaim.Item {
 func (c contents) volumeBackups(records []*api.VolumeRecord) (items []reclaim.Item) {
 	for _, r := range records {
 		for _, b := range r.Backups {
-			item := reclaim.Item{Kind: api.DiskBackups, Created: b.Created}
-			item.Command = state.Reclaim{Backup: b.ID, Volume: r.ID}
+			item := reclaim.Item{Kind: api.DiskBackups}
 			for _, f := range c.volumes[b.ID] {
 				item.Files = append(item.Files, reclaim.File{Name: f.Name, Size: f.Size})
 			}

@@ -17,7 +17,6 @@ import (
 	"slipway/api"
 	"slipway/internal/panics"
 	"slipway/server/data/volumes"
-	"slipway/server/steps/reclaim"
 	"slipway/server/term"
 	"slipway/server/troubles"
 )
@@ -154,10 +153,10 @@ func askAll[M, A any](ctx context.Context, machines []M, ask func(M) (A, error))
 }
 
 // surveyVault measures the vault, which only the leader can. Every server has a copy of all of it.
-func (m *Manager) surveyVault(ctx context.Context) (reclaim.Stock, []api.DiskUse, error) {
+func (m *Manager) surveyVault(ctx context.Context) ([]api.DiskUse, error) {
 	inv, err := m.cfg.Volumes.Inventory(ctx)
 	if err != nil {
-		return nil, nil, fmt.Errorf("measure the backups of volumes: %w", err)
+		return nil, fmt.Errorf("measure the backups of volumes: %w", err)
 	}
 	var collectable api.Bytes
 	for _, f := range inv.Garbage {
@@ -166,9 +165,9 @@ func (m *Manager) surveyVault(ctx context.Context) (reclaim.Stock, []api.DiskUse
 	stock := contents{volumes: inv.Backups}.stock(m.cfg.Store.View(), time.Now())
 	history, err := m.cfg.Archives.DiskUse(ctx)
 	if err != nil {
-		return nil, nil, fmt.Errorf("measure the history of databases: %w", err)
+		return nil, fmt.Errorf("measure the history of databases: %w", err)
 	}
-	return stock, append(withGarbage(stock.Uses(), inv.Size, collectable), history...), nil
+	return append(withGarbage(stock.Uses(), inv.Size, collectable), history...), nil
 }
 
 // collect deletes the garbage on all servers.

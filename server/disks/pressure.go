@@ -68,37 +68,51 @@ func (m *Manager) watchServers(ctx context.Context) {
 	}
 }
 
-// relieve deletes the garbage, and then as much old data as space.Plan asks for.
+// relieve deletes the garbage, and then as much old data as reclaim.Decide asks for.
 func (m *Manager) relieve(ctx context.Context, disks map[string]*watched) error {
 	failed := m.collect(ctx)
-	inVault, vaultUses, err := m.surveyVault(ctx)
+	vaultUses, err := m.surveyVault(ctx)
+	if err != nil {
+		return errors.Join(failed, err)
+	}
+	// The leader's own survey says what may be deleted, because a server of another version may have other rules.
+	stock, uses, err := m.cfg.Stores.survey(ctx)
 	if err != nil {
 		return errors.Join(failed, err)
 	}
 	replies, err := m.askServers(ctx, Request{Uses: true})
 	failed = errors.Join(failed, err)
-	var servers []reclaim.Server
+	var measured []space.Disk
 	for _, r := range replies {
 		if w, ok := disks[r.server.ID]; ok {
 			r.Disk.Peak = w.now.Peak
-			servers = append(servers, reclaim.Server{Disk: r.Disk, Uses: reclaim.Sum(append(r.Uses, vaultUses...))})
+			measured = append(measured, withoutGarbage(r.Disk, reclaim.Sum(append(r.Uses, vaultUses...))))
 		}
 	}
-	cuts := reclaim.Losses(servers, len(slices.Collect(m.cfg.Store.View().Servers())))
+	uses = reclaim.Sum(append(uses, vaultUses...))
+	cuts, warnings := reclaim.Decide(measured, uses, m.Findings().Warnings, time.Now())
+	m.note(func(f *troubles.Disks) { f.Warnings = warnings })
 	if len(cuts) == 0 {
 		return failed
 	}
 	defer m.notePruned()
-	return errors.Join(failed, m.carryOut(ctx, cuts, inVault), m.collect(ctx))
+	return errors.Join(failed, m.carryOut(ctx, cuts, stock), m.collect(ctx))
+}
+
+// withoutGarbage counts garbage as freed even if it cannot be deleted yet. Otherwise each plan would ask for the same
+// space again while an upload delays the collection.
+func withoutGarbage(d space.Disk, uses []api.DiskUse) space.Disk {
+	for _, u := range uses {
+		if u.Kind == api.DiskGarbage {
+			d.Free += u.Size
+			d.Peak += u.Size
+		}
+	}
+	return d
 }
 
 // carryOut deletes the records that keep the data of some cuts alive.
-func (m *Manager) carryOut(ctx context.Context, cuts []space.Cut, inVault reclaim.Stock) (failed error) {
-	stock, _, err := m.cfg.Stores.survey(ctx)
-	if err != nil {
-		return err
-	}
-	stock = append(stock, inVault...)
+func (m *Manager) carryOut(ctx context.Context, cuts []space.Cut, stock reclaim.Stock) (failed error) {
 	for _, cut := range cuts {
 		if cut.Kind == api.DiskHistory {
 			_, err := m.cfg.Archives.Trim(ctx, cut.App, cut.Bytes)
@@ -121,11 +135,16 @@ func (m *Manager) notePruned() {
 	m.note(func(f *troubles.Disks) { f.Pruned = slices.Clone(pruned) })
 }
 
-// noteServers records the free space of the servers.
+// noteServers records the free space of the servers, and withdraws the warnings once they have enough.
 func (m *Manager) noteServers(replies []serverReply) {
-	var disks []api.MachineDisk
+	var servers []api.MachineDisk
+	var disks []space.Disk
 	for _, r := range replies {
-		disks = append(disks, r.machineDisk())
+		servers = append(servers, r.machineDisk())
+		disks = append(disks, r.Disk)
 	}
-	m.note(func(f *troubles.Disks) { f.Servers = disks })
+	m.note(func(f *troubles.Disks) {
+		f.Servers = servers
+		f.Warnings = f.Warnings.While(disks)
+	})
 }

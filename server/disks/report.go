@@ -52,7 +52,7 @@ func (m *Manager) lastReport() *api.DiskReport {
 // measure asks all machines. With free, the nodes first delete what they can rebuild.
 func (m *Manager) measure(ctx context.Context, free bool) *api.DiskReport {
 	nodes, ofNodes := m.askNodes(ctx, free)
-	_, vaultUses, ofVault := m.surveyVault(ctx)
+	vaultUses, ofVault := m.surveyVault(ctx)
 	replies, ofServers := m.askServers(ctx, Request{Uses: true})
 	var servers []api.MachineDisk
 	for _, r := range replies {
@@ -67,6 +67,9 @@ func (m *Manager) measure(ctx context.Context, free bool) *api.DiskReport {
 		report.Deleted = append(report.Deleted, r.DeletedData)
 	}
 	report.Deleted = append(report.Deleted, unwantedHistory(v, vaultUses)...)
+	for _, r := range oldBackups(v, report.Measured) {
+		report.OldBackups = append(report.OldBackups, r.DeletedData)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if ctx.Err() == nil {

@@ -26,6 +26,7 @@ func (s *search) disks() {
 		if t.Urgent {
 			t.Evidence = append(t.Evidence, "new processes start on other nodes if they have disk space")
 		}
+		t.Evidence = append(t.Evidence, "on a nearly full disk, the oldest logs are deleted if that frees enough space")
 		s.add(t)
 	}
 }

@@ -18,6 +18,8 @@ type Disks struct {
 	// Servers has the disks of the servers that answer, without their uses.
 	Servers []api.MachineDisk
 	Growing []GrowingDisk
+	// Warnings has the apps whose restore windows are about to be shortened.
+	Warnings reclaim.Warnings
 	// Pruned has the events about releases and backups that were deleted to free space, oldest first.
 	Pruned []*api.Event
 }
@@ -101,6 +103,24 @@ func (s *search) growingDisks() {
 			Next:     []string{diskCommand}, Advice: "Enlarge the disk, delete data, or keep fewer backups.",
 		})
 	}
+}
+
+// restoreWindows warns that the rack will shorten the restore windows of an app. The trouble has a key of its own, so
+// that channels are told of it even if they already know about the disk or the archive.
+func (s *search) restoreWindows(a *api.App) {
+	since, warned := s.Disks.Warnings[a.Name]
+	if !warned {
+		return
+	}
+	s.add(api.Trouble{
+		Kind: api.TroubleDisk, App: a.Name, Object: "restore_window", State: "at-risk", Since: since, Urgent: true,
+		Summary: "the oldest database history will be deleted to free disk space",
+		Evidence: []string{
+			"a server's disk is nearly full",
+			"restore windows will shrink after " + stamp(since.Add(reclaim.Notice)) + ", if that ends the shortage",
+		},
+		Next: []string{diskCommand}, Advice: diskAdvice,
+	})
 }
 
 // pruned reports the releases and backups that were recently deleted to free space.

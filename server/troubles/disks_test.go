@@ -2,9 +2,11 @@ package troubles_test
 
 import (
 	"testing"
+	"time"
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/server/steps/reclaim"
 )
 
 func reportDisk(level api.DiskLevel, free api.Bytes, over ...api.OversizedVolume) state.ReportDisk {
@@ -28,6 +30,18 @@ func TestDiskFills(t *testing.T) {
 	r.says(r.want("disk/n1 full", "service/shop/web down < disk/n1")[1], "the disk on node n1 is full")
 	r.apply(reportDisk(api.DiskFine, 5*api.GiB))
 	r.do("run 40s")
+	r.want()
+}
+
+func TestARestoreWindowIsAboutToShrink(t *testing.T) {
+	r := running(t)
+	r.in.Disks.Warnings = reclaim.Warnings{"shop": r.Now(), "deleted": r.Now()}
+	warning := r.want("disk/shop/restore_window at-risk")[0]
+	r.says(warning, "history will be deleted", r.Now().Add(time.Hour).UTC().Format("15:04"), "slipway rack disk --free")
+	if !warning.Urgent {
+		t.Errorf("the warning is not urgent: %+v", warning)
+	}
+	r.in.Disks.Warnings = nil
 	r.want()
 }
 

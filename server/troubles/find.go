@@ -76,6 +76,7 @@ var ofApp = []func(*search, *api.App){
 	(*search).passwords,
 	(*search).backups,
 	(*search).archives,
+	(*search).restoreWindows,
 	(*search).volumeBackups,
 	(*search).certificates,
 	(*search).waitingCertificates,

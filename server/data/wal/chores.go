@@ -125,7 +125,7 @@ func (c *chores) situation(ctx context.Context, s feed, w wish) situation {
 	}
 	in.migrating = w.migrating
 	in.room, _ = c.archive.room() // the feed reports a lack of room
-	c.with(func() { in.failed, in.unwanted = c.said.BaseFailed != nil, c.unwanted })
+	c.with(func() { in.failed = c.said.BaseFailed != nil })
 	return in
 }
 

@@ -72,8 +72,6 @@ type keeper struct {
 	disconnect func()
 	// said has what the vault does not say: Held, Stalled, BaseFailed, Unsupported, and the Message of Base.
 	said api.Archive
-	// unwanted is a base backup that Trim wants replaced, so that the log after it can go.
-	unwanted api.BackupID
 	// unseen is how much log was stored since that last woke the chores.
 	unseen lsn
 }

@@ -31,8 +31,8 @@ type situation struct {
 	room    api.Bytes // in the vault
 	// migrating means that a deployment runs its hooks, whose next statements a dump would block.
 	migrating bool
-	// suspect and unwanted are those of chores and keeper.
-	suspect, unwanted api.BackupID
+	// suspect is that of chores.
+	suspect api.BackupID
 }
 
 // ended returns when the newest base backup ended. The database has dated it, and its clock may be wrong. Zero means
@@ -60,7 +60,8 @@ func (c catalog) baseDue(in situation) time.Time {
 		return in.ended(newest).Add(againAfter)
 	case newest != b: // it is damaged
 		return in.ended(newest).Add(againAfter)
-	case b.id == in.suspect, in.flavour != "" && in.flavour != b.flavour, in.crowdedBy(last) && last.gain(in.room) > 0:
+	case b.id == in.suspect, in.flavour != "" && in.flavour != b.flavour,
+		in.crowdedBy(last) && last.worthReplacing(in.room):
 		return time.Time{}
 	case in.failed, b.days != in.days, b.verdict == flawed, b.verdict == untried && b.isDump():
 		return in.nextTurn(ended) // only a new one ends the trouble, or records the days
@@ -101,9 +102,7 @@ func (c catalog) proofDue(in situation) time.Time {
 
 // crowdedBy reports whether the disk needs the space of the log after a base backup, or soon will. If the rack waited
 // until the disk was full, there would be no room for the base backup that lets this log go.
-func (in situation) crowdedBy(r reach) bool {
-	return r.base.id == in.unwanted || r.logSize() > in.room/2
-}
+func (in situation) crowdedBy(r reach) bool { return r.logSize() > in.room/2 }
 
 // logSize returns the disk space of the log after the base backup.
 func (r reach) logSize() (size api.Bytes) {
@@ -115,12 +114,9 @@ func (r reach) logSize() (size api.Bytes) {
 	return size
 }
 
-// gain returns about how much space is won if a new base backup takes the place of a proved one and its log; 0 if that
-// is not worth it, or if there is no room to make it.
-func (r reach) gain(room api.Bytes) api.Bytes {
-	log, cost := r.logSize(), sizeOf(r.base.files)
-	if r.base.verdict != proved || log < max(cost, gainMin) || cost > room/2 {
-		return 0
-	}
-	return log
+// worthReplacing reports whether there is room for a new base backup, and whether enough space is won if it takes the
+// place of a proved one and its log.
+func (r reach) worthReplacing(room api.Bytes) bool {
+	cost := sizeOf(r.base.files)
+	return r.base.verdict == proved && r.logSize() >= max(cost, gainMin) && cost <= room/2
 }

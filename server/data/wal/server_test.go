@@ -148,6 +148,7 @@ type faulty struct {
 	Vault
 	damaged sync.Map // by name; a cancelled read-ahead may still look at it
 	full    atomic.Bool
+	taken   atomic.Int64 // of the TiB that is free
 }
 
 func (f *faulty) Get(ctx context.Context, name string) (io.ReadCloser, error) {
@@ -165,7 +166,7 @@ func (f *faulty) Free() (api.Bytes, error) {
 	if f.full.Load() {
 		return api.MiB, nil
 	}
-	return api.TiB, nil
+	return api.TiB - api.Bytes(f.taken.Load()), nil
 }
 
 // kept is an archive under test.

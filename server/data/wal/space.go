@@ -22,28 +22,32 @@ func (r *Runner) DiskUse(ctx context.Context) ([]api.DiskUse, error) {
 	}
 	v := r.cfg.Store.View()
 	uses := map[api.DiskUse]api.DiskUse{}
-	add := func(kind api.DiskKind, app api.AppName, id api.VolumeID, reclaimable api.Bytes) {
+	onlyLocal := func(f vault.File) bool { return !f.InBucket }
+	add := func(kind api.DiskKind, app api.AppName, id api.VolumeID, spare []stretch) {
 		if size := sizeOf(all[id]); size > 0 {
 			key := api.DiskUse{Kind: kind, App: app}
 			sum := uses[key]
 			sum.Kind, sum.App = kind, app
 			sum.Size += size
-			sum.Reclaimable += reclaimable
+			for _, s := range spare {
+				sum.Reclaimable += sizeOf(s.files)
+				sum.OnlyCopy = sum.OnlyCopy || slices.ContainsFunc(s.files, onlyLocal)
+			}
 			uses[key] = sum
 		}
 		delete(all, id)
 	}
 	claimed := r.claimed(v)
 	for record := range v.AllVolumes() {
-		add(api.DiskHistory, record.App, record.ID, r.offerOf(record, all[record.ID], claimed).size())
+		add(api.DiskHistory, record.App, record.ID, r.spareOf(record, all[record.ID], claimed))
 	}
 	for d := range v.DeletedApps() {
 		for _, record := range d.Volumes {
-			add(api.DiskDeleted, record.App, record.ID, 0)
+			add(api.DiskDeleted, record.App, record.ID, nil)
 		}
 	}
 	for id := range all {
-		add(api.DiskHistory, "", id, 0)
+		add(api.DiskHistory, "", id, nil)
 	}
 	return slices.SortedFunc(maps.Values(uses), func(a, b api.DiskUse) int {
 		return cmp.Or(cmp.Compare(a.App, b.App), cmp.Compare(a.Kind, b.Kind))
@@ -51,8 +55,7 @@ func (r *Runner) DiskUse(ctx context.Context) ([]api.DiskUse, error) {
 }
 
 // Trim frees about so much space on each server by giving up the oldest history of an app's databases. What the bucket
-// has stays there and can still be restored. If that frees too little, Trim asks for new base backups, and a later call
-// can remove the log before them. Only the leader can trim.
+// has stays there and can still be restored. Only the leader can trim.
 func (r *Runner) Trim(ctx context.Context, app api.AppName, bytes api.Bytes) (freed api.Bytes, err error) {
 	all, err := r.listAll(ctx)
 	if err != nil {
@@ -60,31 +63,20 @@ func (r *Runner) Trim(ctx context.Context, app api.AppName, bytes api.Bytes) (fr
 	}
 	v := r.cfg.Store.View()
 	claimed := r.claimed(v)
-	var offers []offer
 	var spare []stretch
 	for _, record := range v.Volumes(app) {
-		if o := r.offerOf(record, all[record.ID], claimed); o.size() > 0 {
-			offers, spare = append(offers, o), append(spare, o.spare...)
-		}
+		spare = append(spare, r.spareOf(record, all[record.ID], claimed)...)
 	}
 	files := oldest(spare, bytes)
 	if err := r.cfg.Vault.Evict(ctx, namesOf(files)...); err != nil {
 		return 0, fmt.Errorf("shorten the history of %s: %w", app, err)
 	}
-	freed = sizeOf(files)
-	missing := bytes - freed
-	for _, o := range offers {
-		if o.keeper == nil {
-			continue // it records the new window when it starts
-		}
-		o.keeper.note(ctx, "")
-		if missing > 0 && o.gain > 0 {
-			missing -= o.gain
-			o.keeper.with(func() { o.keeper.unwanted = o.renewable })
-			o.keeper.wakeChores.send()
+	for _, record := range v.Volumes(app) {
+		if k := r.keeper(record.ID); k != nil { // otherwise it records the new window when it starts
+			k.note(ctx, "")
 		}
 	}
-	return freed, nil
+	return sizeOf(files), nil
 }
 
 // SweepNow removes the archives that are turned off, and those that the state does not know, without the usual delay.
@@ -131,38 +123,14 @@ func (r *Runner) listAll(ctx context.Context) (map[api.VolumeID][]vault.File, er
 	return all, nil
 }
 
-// offer is the space that one archive can give up: spare at once, and gain when renewable has a proved successor.
-type offer struct {
-	keeper    *keeper // may be nil
-	spare     []stretch
-	renewable api.BackupID
-	gain      api.Bytes
-}
-
-func (o offer) size() api.Bytes {
-	size := o.gain
-	for _, s := range o.spare {
-		size += sizeOf(s.files)
-	}
-	return size
-}
-
-func (r *Runner) offerOf(record *api.VolumeRecord, files []vault.File, claimed map[api.BackupID]bool) offer {
+// spareOf returns the stretches of an archive that Trim may delete.
+func (r *Runner) spareOf(record *api.VolumeRecord, files []vault.File, claimed map[api.BackupID]bool) []stretch {
 	if r.cfg.Store.View().Format() < state.FormatV05 || r.isRead(record.ID) { // older servers cannot evict
-		return offer{}
+		return nil
 	}
 	a, known := archiveOf(r.cfg.Vault, record.ID), cmp.Or(record.Archive, &api.Archive{})
 	c := parseCatalog(a.folder, readable(files))
-	cl := claims{bases: claimed, replaced: known.Replaced, now: r.cfg.Now()}
-	o := offer{keeper: r.keeper(record.ID), spare: c.spare(cl)}
-	if o.keeper == nil || known.BaseFailed != nil {
-		return o
-	}
-	if s := o.keeper.live(); s != nil {
-		room, _ := a.room() // without room there is no gain
-		o.renewable, o.gain = c.renewable(s.about().history, cl, room)
-	}
-	return o
+	return c.spare(claims{bases: claimed, replaced: known.Replaced, now: r.cfg.Now()})
 }
 
 // How long a point that was handed out is kept: until the state has its restore, or until a rehearsal has a process.

@@ -65,6 +65,9 @@ func TestTrimLeavesWhatIsBeingRestored(t *testing.T) {
 			t.Fatalf("%q is left, want %q; %+v less %d became %+v", got, want, before, freed, after)
 		}
 	}
+	if use := l.uses()[0]; !use.OnlyCopy {
+		t.Errorf("without a bucket, %+v could be deleted without a warning", use)
+	}
 	done := l.chores.reading(l.record().ID)
 	leaves(api.TiB, "2-122")
 	done()
@@ -113,12 +116,13 @@ func TestARewrittenTableDoesNotFillTheDisk(t *testing.T) {
 	db.sql(strings.Repeat("VACUUM FULL orders;", 30) + insert(2))
 	l.check(l.chores.live().catchUp(t.Context()))
 	full := l.uses()[0].Size
-	for range 2 { // the first round only asks for a base backup
-		for _, cut := range space.Plan(space.Disk{Size: 1400 * api.MiB, Free: 130 * api.MiB}, l.uses()) {
-			l.trim(cut.Bytes)
-		}
-		l.after(time.Minute)
+	disk := space.Disk{Size: 1400 * api.MiB, Free: 130 * api.MiB}
+	l.faults.taken.Store(int64(api.TiB - disk.Room()))
+	l.after(time.Minute) // a new base backup makes the log spare
+	for _, cut := range space.Losses(disk, l.uses()) {
+		l.trim(cut.Bytes)
 	}
+	l.after(time.Minute)
 	said := l.record().Archive
 	t.Logf("%s became %s", full, said.Size)
 	if said.Size > full/4 || said.Shortened.IsZero() || said.Base.Status != api.BackupProved {

@@ -80,16 +80,6 @@ func (c catalog) between(from, to reach) (files []vault.File) {
 	return slices.DeleteFunc(files, func(f vault.File) bool { return f.Evicted })
 }
 
-// renewable returns the base backup of a history whose successor would let more be trimmed, and about how much; 0 if
-// there is none.
-func (c catalog) renewable(history string, cl claims, room api.Bytes) (api.BackupID, api.Bytes) {
-	last, found := c.lastReach(history)
-	if all := c.reaches(); !found || last.base != c.newestBase() || cl.firstClaimed(all) < len(all) {
-		return "", 0
-	}
-	return last.base.id, last.gain(room)
-}
-
 // oldest returns the files of the oldest stretches that together free some space, or of all if they take less.
 func oldest(spare []stretch, wanted api.Bytes) (files []vault.File) {
 	byAge := func(a, b stretch) int { return a.until.Compare(b.until) }

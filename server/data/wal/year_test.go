@@ -88,15 +88,11 @@ func (y *year) prove() {
 }
 
 func (y *year) trim() {
-	cl := claims{now: y.in.now}
-	o := offer{spare: y.all.spare(cl)}
-	o.renewable, o.gain = y.all.renewable(y.in.history, cl, y.disk().Room())
-	for _, cut := range space.Plan(y.disk(), []api.DiskUse{{Kind: api.DiskHistory, Size: y.size(), Reclaimable: o.size()}}) {
-		files := oldest(o.spare, cut.Bytes)
-		y.remove(files)
-		if sizeOf(files) < cut.Bytes {
-			y.in.unwanted = o.renewable
-		}
+	spare := y.all.spare(claims{now: y.in.now})
+	use := api.DiskUse{Kind: api.DiskHistory, Size: y.size(), OnlyCopy: true}
+	use.Reclaimable = sizeOf(oldest(spare, api.TiB))
+	for _, cut := range space.Losses(y.disk(), []api.DiskUse{use}) {
+		y.remove(oldest(spare, cut.Bytes))
 		y.trims++
 		y.steady = later(y.steady, y.in.now)
 	}

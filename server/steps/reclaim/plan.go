@@ -1,55 +1,53 @@
 package reclaim
 
 import (
+	"maps"
 	"slices"
+	"time"
 
 	"slipway/api"
 	"slipway/internal/space"
 )
 
-// Server is the disk of a server, and what the server stores on it.
-type Server struct {
-	Disk space.Disk
-	Uses []api.DiskUse
+// Notice is how long the rack warns before it shortens a restore window.
+const Notice = time.Hour
+
+// Warnings has the apps whose restore windows may be shortened, and since when the status has said so.
+type Warnings map[api.AppName]time.Time
+
+// While returns the warnings that still apply. All of them last until no disk is nearly full.
+func (w Warnings) While(disks []space.Disk) Warnings {
+	if slices.ContainsFunc(disks, func(d space.Disk) bool { return d.Free < d.At(space.NearlyFull) }) {
+		return w
+	}
+	return nil
 }
 
-// Losses returns the cuts that lose data. It gets the servers that have answered, and the number of all servers.
-//
-// Every server stores the same, so the one that needs the most decides. But backups are deleted only if no majority has
-// room for new ones: one machine that something else has filled must not cost the rack its backups.
-func Losses(measured []Server, servers int) (losses []space.Cut) {
-	ofBackups := func(c space.Cut) bool { return c.Kind == api.DiskBackups }
-	withRoom := servers
-	for _, s := range measured {
-		cuts := s.losses()
-		if slices.ContainsFunc(cuts, ofBackups) {
-			withRoom--
-		}
-		if total(cuts) > total(losses) {
-			losses = cuts
+// Decide returns what the servers delete now, and the new warnings. uses is what each of them stores. History that
+// exists nowhere else is only announced at first, and is deleted if it is still needed after the Notice.
+func Decide(disks []space.Disk, uses []api.DiskUse, before Warnings, now time.Time) ([]space.Cut, Warnings) {
+	warnings := Warnings{}
+	maps.Copy(warnings, before)
+	wanted := losses(disks, uses)
+	var allowed []api.DiskUse
+	for _, u := range uses {
+		since, warned := warnings[u.App]
+		isCut := func(c space.Cut) bool { return c.Kind == u.Kind && c.App == u.App }
+		if !u.OnlyCopy || warned && now.Sub(since) >= Notice {
+			allowed = append(allowed, u)
+		} else if !warned && slices.ContainsFunc(wanted, isCut) {
+			warnings[u.App] = now
 		}
 	}
-	if 2*withRoom > servers {
-		return slices.DeleteFunc(losses, ofBackups)
-	}
-	return losses
+	return losses(disks, allowed), warnings
 }
 
-// losses counts garbage as freed even if it cannot be deleted yet. Otherwise each plan would ask for the same space
-// again while an upload delays the collection.
-func (s Server) losses() []space.Cut {
-	uses := slices.Clone(s.Uses)
-	for i, u := range uses {
-		if u.Kind == api.DiskGarbage {
-			uses[i].Reclaimable = u.Size
+// losses returns the cuts of the disk that needs the most, because every server stores the same.
+func losses(disks []space.Disk, uses []api.DiskUse) (most []space.Cut) {
+	for _, d := range disks {
+		if cuts := space.Losses(d, uses); space.Total(cuts) > space.Total(most) {
+			most = cuts
 		}
 	}
-	return slices.DeleteFunc(space.Plan(s.Disk, uses), func(c space.Cut) bool { return c.Kind.Disposable() })
-}
-
-func total(cuts []space.Cut) (sum api.Bytes) {
-	for _, c := range cuts {
-		sum += c.Bytes
-	}
-	return sum
+	return most
 }

@@ -2,6 +2,7 @@ package reclaim
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -65,32 +66,31 @@ func TestChooseFreesJustEnoughOfWhatIsSpare(t *testing.T) {
 	})
 }
 
-func TestLosses(t *testing.T) {
-	server := func(free, garbage api.Bytes) Server {
-		return Server{space.Disk{Size: 100, Free: free}, []api.DiskUse{
-			{Kind: api.DiskGarbage, Size: garbage},
-			{Kind: api.DiskImages, App: "shop", Size: 5, Reclaimable: 2},
-			{Kind: api.DiskBackups, App: "shop", Size: 50, Reclaimable: 40},
-		}}
+func TestARestoreWindowShrinksOnlyAfterItsWarning(t *testing.T) {
+	uses := []api.DiskUse{
+		{Kind: api.DiskImages, App: "shop", Size: 30, Reclaimable: 25},
+		{Kind: api.DiskHistory, App: "shop", Size: 90, Reclaimable: 80, OnlyCopy: true},
+		{Kind: api.DiskHistory, App: "blog", Size: 50, Reclaimable: 40, OnlyCopy: true},
 	}
-	full, fine := server(0, 0), server(40, 0)
-	for name, c := range map[string]struct {
-		measured []Server
-		servers  int
-		want     api.Bytes
-	}{
-		"plenty of room":             {[]Server{fine}, 1, 0},
-		"the only server is full":    {[]Server{full}, 1, 7},
-		"garbage is about to go":     {[]Server{server(0, 20)}, 1, 0},
-		"one of three costs images":  {[]Server{fine, full, fine}, 3, 2},
-		"silent servers are no vote": {[]Server{full}, 3, 2},
-		"two of three cost backups":  {[]Server{fine, full, full}, 3, 7},
-		"one of two costs backups":   {[]Server{fine, full}, 2, 7},
-	} {
-		if got := Losses(c.measured, c.servers); total(got) != c.want {
-			t.Errorf("%s: %+v, want %d bytes", name, got, c.want)
+	var warnings Warnings
+	var now time.Time
+	expect := func(when string, after time.Duration, free, freed api.Bytes, warned ...api.AppName) {
+		t.Helper()
+		now = now.Add(after)
+		disks := []space.Disk{{Size: 1000, Free: 400}, {Size: 1000, Free: free}}
+		var cuts []space.Cut
+		cuts, warnings = Decide(disks, uses, warnings.While(disks), now)
+		if got := slices.Sorted(maps.Keys(warnings)); space.Total(cuts) != freed || !slices.Equal(got, warned) {
+			t.Fatalf("%s: %v is deleted, and %v are warned", when, cuts, got)
 		}
 	}
+	expect("one server is nearly full", 0, 90, 0, "shop")
+	expect("during the notice", Notice-time.Minute, 90, 0, "shop")
+	expect("the shortage has ended", time.Minute, 110, 0)
+	expect("a new shortage needs a new warning", time.Minute, 90, 0, "shop")
+	expect("releases alone let backups resume", time.Minute, 45, 25, "shop")
+	expect("another app has not been warned yet", Notice, 10, 60, "blog", "shop")
+	expect("both have been warned", Notice, 10, 120, "blog", "shop")
 }
 
 func TestPredict(t *testing.T) {

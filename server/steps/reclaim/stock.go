@@ -1,5 +1,5 @@
-// Package reclaim decides which old releases and backups a server gives up for a space.Cut, and predicts when a disk
-// will fill. Package disks measures, and acts on the decisions.
+// Package reclaim decides what the servers give up when a disk is low on space, and predicts when a disk will fill.
+// Package disks measures, and acts on the decisions.
 package reclaim
 
 import (
@@ -106,6 +106,7 @@ func Sum(uses []api.DiskUse) []api.DiskUse {
 		if i, ok := places[key]; ok {
 			sums[i].Size += u.Size
 			sums[i].Reclaimable += u.Reclaimable
+			sums[i].OnlyCopy = sums[i].OnlyCopy || u.OnlyCopy
 		} else if u.Size > 0 {
 			places[key] = len(sums)
 			sums = append(sums, u)
