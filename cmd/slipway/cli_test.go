@@ -14,6 +14,7 @@ import (
 	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
 	"slipway/e2e/await"
+	"slipway/server/control"
 )
 
 // cli is a rack and one of its users, in this process.
@@ -24,9 +25,9 @@ type cli struct {
 	env []string
 }
 
-func newCLI(t *testing.T) *cli {
+func newCLI(t *testing.T, options ...func(*control.Config)) *cli {
 	t.Helper()
-	c := &cli{testRack: startRack(t), t: t, dir: t.TempDir()}
+	c := &cli{testRack: startRack(t, options...), t: t, dir: t.TempDir()}
 	c.env = []string{"SLIPWAY_CONFIG=" + filepath.Join(c.dir, "config.json"), "PATH=" + os.Getenv("PATH"), "TERM=xterm"}
 	conf := shell.Config{Current: "admin", Racks: map[string]client.Context{}}
 	for name, token := range c.tokens {

@@ -45,7 +45,7 @@ type testRack struct {
 }
 
 // startRack starts a rack, and stops it at the end of the test.
-func startRack(t testing.TB) *testRack {
+func startRack(t testing.TB, options ...func(*control.Config)) *testRack {
 	dir := t.TempDir()
 	store, err := raftstore.Open(raftstore.Config{
 		Dir: dir, ID: "s1", Addr: "127.0.0.1:0", Bootstrap: true, Log: slog.New(slog.DiscardHandler),
@@ -71,7 +71,7 @@ func startRack(t testing.TB) *testRack {
 	}
 	agent := &fakeAgent{store: store, files: map[string][]byte{}, secrets: secrets.New(keys)}
 	r := &testRack{dir: dir, ca: ca, tokens: map[string]string{}, store: store, agent: agent}
-	service := control.New(control.Config{
+	cfg := control.Config{
 		Store: store, Keyring: keys, Objects: blobStore{blobs}, Agents: agent, Callers: callers{}, Scheduler: server.Planner{},
 		Rand: mint, Now: time.Now, Log: slog.New(slog.DiscardHandler), Version: "test",
 		As: func(ctx context.Context, actor string, app api.AppName) context.Context {
@@ -79,7 +79,11 @@ func startRack(t testing.TB) *testRack {
 		},
 		Backups:      discardedDumps{},
 		NewAuthority: r.newAuthority, Images: listedImages{new(sync.Map)}, CheckDNSProvider: certificates.NewDNS(certificates.DNSConfig{}).Check,
-	})
+	}
+	for _, option := range options {
+		option(&cfg)
+	}
+	service := control.New(cfg)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	r.seed(ctx, t)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -11,21 +12,27 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
+	"slipway/internal/space"
 )
 
 func (s CLI) rackDiskCommand() *cobra.Command {
-	var free, keepDeleted, yes bool
+	var free, keepDeleted, oldBackups, yes bool
 	c := s.NewCommand(shell.Command{
 		Use: "disk", Short: "Show disk usage, or free up disk space",
 		Example: "  slipway rack disk\n  slipway rack disk --free\n  slipway rack disk --free --keep-deleted --yes",
 		Long: "Show each machine's disk usage by app and by kind of data. RECLAIMABLE is the\n" +
-			"amount that the rack deletes automatically when it needs the space.\n\n" +
+			"amount that the rack may delete automatically when it needs the space.\n\n" +
 			"To free space now, pass --free. The command lists what it can delete and asks\n" +
 			"for confirmation: caches, garbage, deleted apps, and data that a restore or a\n" +
-			"move has replaced. This works even when a disk is completely full.",
+			"move has replaced. This works even when a disk is completely full.\n\n" +
+			"If a server's disk is still nearly full, the command then lists the old backups\n" +
+			"and asks again. With --yes, it deletes backups only if you add --old-backups.",
 		Run: func(ctx context.Context, _ []string) error {
 			if keepDeleted && !free {
 				return shell.Usage("--keep-deleted needs --free")
+			}
+			if oldBackups && !free {
+				return shell.Usage("--old-backups needs --free")
 			}
 			rack, err := s.Connect(ctx)
 			if err != nil {
@@ -41,11 +48,13 @@ func (s CLI) rackDiskCommand() *cobra.Command {
 			if keepDeleted {
 				report.Deleted = nil
 			}
-			return s.freeDisks(ctx, rack, report, yes)
+			return s.freeDisks(ctx, rack, report, oldBackups, yes)
 		},
 	})
 	c.Flags().BoolVar(&free, "free", false, "free space now, after showing what will be deleted")
 	c.Flags().BoolVar(&keepDeleted, "keep-deleted", false, "with --free, keep deleted apps and replaced data")
+	c.Flags().BoolVar(&oldBackups, "old-backups", false,
+		"with --free, also delete backups that have a newer proved one")
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	return c
 }
@@ -82,8 +91,8 @@ func (s CLI) warnUnmeasured(report api.DiskReport) {
 	}
 }
 
-// freeDisks shows what a report allows to delete, asks, and deletes it.
-func (s CLI) freeDisks(ctx context.Context, rack *client.Client, shown api.DiskReport, yes bool) error {
+// freeDisks shows what a report allows to delete, asks, and deletes it. Backups come last, with their own question.
+func (s CLI) freeDisks(ctx context.Context, rack *client.Client, shown api.DiskReport, oldBackups, yes bool) error {
 	s.sayFreeable(shown)
 	s.warnUnmeasured(shown)
 	if !yes {
@@ -91,11 +100,54 @@ func (s CLI) freeDisks(ctx context.Context, rack *client.Client, shown api.DiskR
 			return err
 		}
 	}
-	s.Say("Freeing space...")
-	after, err := rack.FreeDisks(ctx, shown.Deleted)
+	after, err := s.removeData(ctx, rack, shown.Deleted)
 	if err != nil {
 		return err
 	}
+	offer := oldBackups || slices.ContainsFunc(after.Disks, isCrowdedServer)
+	if offer && s.offerBackups(ctx, after, oldBackups, yes) {
+		first := after
+		if after, err = s.removeData(ctx, rack, first.OldBackups); err != nil {
+			return err
+		}
+		after.Problems = slices.Compact(slices.Sorted(slices.Values(append(after.Problems, first.Problems...))))
+		for i, d := range after.Disks {
+			same := func(other api.MachineDisk) bool { return diskName(other) == diskName(d) }
+			if j := slices.IndexFunc(first.Disks, same); j >= 0 {
+				after.Disks[i].Freed += first.Disks[j].Freed
+			}
+		}
+	}
+	if len(after.Problems) > 0 {
+		return api.Errorf(api.CodeUnavailable, "some space was not freed: %s", strings.Join(after.Problems, "; "))
+	}
+	return s.Print(after, shell.Nothing)
+}
+
+func isCrowdedServer(d api.MachineDisk) bool {
+	return d.Server != "" && d.Free < space.Disk{Size: d.Size}.At(space.NearlyFull)
+}
+
+// offerBackups lists the old backups, and reports whether the user wants them deleted. --yes alone is not consent.
+func (s CLI) offerBackups(ctx context.Context, report api.DiskReport, oldBackups, yes bool) bool {
+	if len(report.OldBackups) == 0 {
+		return false
+	}
+	if yes && !oldBackups {
+		s.Say("All backups were kept. To list and delete the old ones, run: slipway rack disk --free --old-backups")
+		return false
+	}
+	s.Say("Old backups to delete PERMANENTLY (they may hold data that the newer ones lack):")
+	for _, b := range report.OldBackups {
+		s.Say("  %s", shell.OneLine(b.Summary))
+	}
+	return yes || s.Confirm(ctx, "Delete these backups too?") == nil
+}
+
+// removeData deletes the caches, the garbage and some other data, and says how much space that has freed.
+func (s CLI) removeData(ctx context.Context, rack *client.Client, data []api.DeletedData) (api.DiskReport, error) {
+	s.Say("Freeing space...")
+	after, err := rack.FreeDisks(ctx, data)
 	for _, d := range after.Disks {
 		s.Say("Freed %s on %s: %s", d.Freed, diskName(d), diskFill(d))
 		for _, u := range d.Uses {
@@ -105,10 +157,7 @@ func (s CLI) freeDisks(ctx context.Context, rack *client.Client, shown api.DiskR
 			}
 		}
 	}
-	if len(after.Problems) > 0 {
-		return api.Errorf(api.CodeUnavailable, "some space was not freed: %s", strings.Join(after.Problems, "; "))
-	}
-	return s.Print(after, shell.Nothing)
+	return after, err
 }
 
 func (s CLI) sayFreeable(report api.DiskReport) {
