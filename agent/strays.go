@@ -10,6 +10,7 @@ import (
 	"slipway/agent/health"
 	"slipway/agent/strays"
 	"slipway/api"
+	"slipway/internal/space"
 )
 
 const (
@@ -28,7 +29,7 @@ type strayKeeper struct {
 	store strays.Store
 	dirs  func(ctx context.Context, id api.ProcessID) (written string, image []string, err error) // may be nil
 	log   *slog.Logger
-	short atomic.Bool // a disk is short of space
+	short atomic.Bool // a disk is nearly full
 }
 
 // concerns reports whether a process can have strays: it is a copy that has served.
@@ -107,12 +108,12 @@ func (k *strayKeeper) save(ctx context.Context, app api.AppName, id api.ProcessI
 	}
 }
 
-// noteSpace gives up the files that were not reported while a disk is short of space.
+// noteSpace gives up the files that were not reported while a disk is nearly full.
 func (k *strayKeeper) noteSpace(all []fileSystem) {
 	if k == nil {
 		return
 	}
-	short := slices.ContainsFunc(all, func(f fileSystem) bool { return f.short() })
+	short := slices.ContainsFunc(all, func(f fileSystem) bool { return f.usable() < f.At(space.NearlyFull) })
 	k.short.Store(short)
 	if !short {
 		return
