@@ -60,19 +60,23 @@ func (r *requestRecorder) add(at time.Time, counts []requests.RouteCounts) (err 
 	var latencies []history.Sample
 	for i := range counts {
 		c := &counts[i]
-		sample := func(metric, label, value string, n uint64) history.Sample {
+		sample := func(metric string, n uint64, labels ...string) history.Sample {
 			return history.Sample{Value: float64(n), Labels: history.Key("__name__", metric, "instance", r.node,
-				"app", string(c.Key.App), "service", string(c.Key.Service), "route", c.Route, label, value)}
+				"app", string(c.Key.App), "service", string(c.Key.Service), "route", c.Route, history.Key(labels...))}
 		}
 		var results []history.Sample
 		for result, n := range c.Results {
-			if n > 0 {
-				results = append(results, sample(requests.CountMetric, "result", requests.Result(result).String(), n))
+			name, isolated := requests.Result(result).String(), c.Isolated[result]
+			if n > isolated {
+				results = append(results, sample(requests.CountMetric, n-isolated, "result", name))
+			}
+			if isolated > 0 {
+				results = append(results, sample(requests.CountMetric, isolated, "result", name, requests.IsolatedLabel, "true"))
 			}
 		}
 		for bucket, n := range c.Latency {
 			if n > 0 {
-				latencies = append(latencies, sample(requests.LatencyMetric, "bucket", strconv.Itoa(requests.Buckets[bucket]), n))
+				latencies = append(latencies, sample(requests.LatencyMetric, n, "bucket", strconv.Itoa(requests.Buckets[bucket])))
 			}
 		}
 		share := history.Share{Owner: string(c.Key.App), Max: countSeriesPerApp}

@@ -40,7 +40,7 @@ type proxyRequest struct {
 	status int
 	// admitted: the request is meant for a process. The router has neither redirected nor refused it.
 	admitted bool
-	// pattern is the method and the path with its IDs folded, such as "GET /orders/:id".
+	// pattern is the method and the path with its IDs folded, such as "GET /orders/:id". Never store or log it.
 	pattern string
 	// shed: the router has answered with 503, because the service is overloaded.
 	shed bool

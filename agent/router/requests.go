@@ -15,16 +15,19 @@ func (r *Router) countByRoute(f *proxyRequest, counted *stats.Request) {
 	if !f.admitted && (f.status < http.StatusInternalServerError || f.route.Gate != nil) {
 		return
 	}
-	o := stats.Outcome{Result: f.routeResult(), Status: f.status, Begun: f.begun, Took: f.head}
+	o := stats.Outcome{
+		Result: f.routeResult(), Status: f.status, Begun: f.begun, Took: f.head, Client: f.client.Addr,
+		NoRoutes: f.route.Web.NoRoutes(),
+	}
 	if !f.admitted {
 		o.Took = time.Since(f.begun)
 	}
-	pattern, kind := counted.End(o)
+	name, kind := counted.End(o)
 	if kind == "" {
 		return
 	}
 	e := requests.Event{
-		Kind: kind, Route: pattern, Status: f.status, By: requests.ByRouter, Seconds: o.Took.Seconds(), Process: f.process,
+		Kind: kind, Route: name, Status: f.status, By: requests.ByRouter, Seconds: o.Took.Seconds(), Process: f.process,
 	}
 	if f.wroteHeader {
 		e.By = requests.ByApp

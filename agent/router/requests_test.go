@@ -18,11 +18,13 @@ import (
 func TestRequestsByRoute(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	g := newRig(t, func(c *Config) { c.LogDir = dir })
+	g := newRig(t, func(c *Config) { c.LogDir = dir }, trustProxies("127.0.0.0/8"))
 	rt := routeTo(backend(t, func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/checkout":
-			w.WriteHeader(http.StatusServiceUnavailable)
+			if r.URL.RawQuery != "" {
+				w.WriteHeader(http.StatusServiceUnavailable)
+			}
 		case "/wp-admin":
 			w.WriteHeader(http.StatusNotFound)
 		case "/report":
@@ -32,9 +34,11 @@ func TestRequestsByRoute(t *testing.T) {
 	g.pause([]api.Route{rt}, api.Pause{})
 	g.get("/paused")
 	g.apply(rt)
-	for _, path := range []string{"/orders/1", "/orders/2", "/checkout?card=hidden", "/wp-admin"} {
-		g.get(path)
+	for _, path := range []string{"/orders/1", "/orders/2", "/checkout", "/wp-admin"} {
+		g.getFromThreeClients(path)
 	}
+	g.get("/orders/private")
+	g.get("/checkout?card=hidden")
 	rt.Timeout = 200 * time.Millisecond
 	g.apply(rt)
 	g.get("/report")
@@ -51,8 +55,8 @@ func TestRequestsByRoute(t *testing.T) {
 			}
 		}
 		return maps.Equal(got, map[string]uint64{
-			"GET /orders/:id ok": 2, "GET /checkout app_error": 1, "(not found) client_error": 1,
-			"GET /report router_error": 1, "GET / unavailable": 1,
+			"GET /orders/:id ok": 6, "GET /orders/* ok": 1, "GET /checkout ok": 3, "GET /checkout app_error": 1,
+			"(not found) client_error": 3, "GET /* router_error": 1, "GET / unavailable": 1,
 		}), fmt.Sprint(got, err)
 	})
 	eventually(t, "the lines", func() (bool, string) {
@@ -64,7 +68,31 @@ func TestRequestsByRoute(t *testing.T) {
 		text := string(content)
 		return err == nil && strings.Count(text, "request=failed") == 3 && !strings.Contains(text, "hidden") &&
 			strings.Contains(text, `"GET /checkout" status=503 by=app`) &&
-			strings.Contains(text, `"GET /report" status=504 by=router`), text
+			strings.Contains(text, `"GET /*" status=504 by=router`), text
+	})
+}
+
+// getFromThreeClients makes a path known. The router must trust the test as a proxy.
+func (g *rig) getFromThreeClients(path string) {
+	for _, addr := range []string{"192.0.2.1", "192.0.2.2", "192.0.2.3"} {
+		g.do(http.MethodGet, path, nil, func(r *http.Request) { r.Header.Set("X-Forwarded-For", addr) })
+	}
+}
+
+func TestRecordingRoutesCanBeTurnedOff(t *testing.T) {
+	t.Parallel()
+	g := newRig(t, trustProxies("127.0.0.0/8"))
+	rt := routeTo(backend(t, func(http.ResponseWriter, *http.Request) {}))
+	rt.HTTP = &api.HTTP{NoRoutes: true}
+	g.apply(rt)
+	g.getFromThreeClients("/checkout")
+	got := map[string]uint64{}
+	eventually(t, "the counts", func() (bool, string) {
+		counts, err := g.client.TakeRequests(t.Context())
+		for _, c := range counts {
+			got[c.Route] += c.Total()
+		}
+		return maps.Equal(got, map[string]uint64{requests.Unrecorded: 3}), fmt.Sprint(got, err)
 	})
 }
 
@@ -87,17 +115,16 @@ func TestAClientThatGivesUpIsCountedAsUnanswered(t *testing.T) {
 	time.Sleep(requests.PatienceMin) // the patience of both clients
 	leaveStream()
 	leavePage()
-	var total uint64
-	unanswered := map[string]uint64{}
+	var total, unanswered uint64
 	eventually(t, "the counts", func() (bool, string) {
 		counts, err := g.client.TakeRequests(t.Context())
 		for _, c := range counts {
 			total += c.Total()
-			unanswered[c.Route] += c.Results[requests.Unanswered]
+			unanswered += c.Results[requests.Unanswered]
 		}
 		return total == 2, fmt.Sprint(total, err)
 	})
-	if !maps.Equal(unanswered, map[string]uint64{"GET /hang": 1, "GET /stream": 0}) {
+	if unanswered != 1 { // the stream had begun
 		t.Errorf("unanswered: %v", unanswered)
 	}
 }

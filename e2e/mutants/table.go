@@ -165,6 +165,8 @@ var Mutants = []Mutant{
 		Finder{"./agent/router", "TestOneRequestCrashesOneCopy"}},
 	{"a scanner's paths become routes", "agent/router/stats/table.go", "if !exists {", "if false {",
 		Finder{"./agent/router/stats", "TestAMillionPathsLeaveRealRoutesVisible"}},
+	{"one client's paths are stored", "agent/router/stats/clients.go", "!t.audiences[prefix].shared() &&", "false &&",
+		Finder{"./agent/router/stats", "TestASegmentIsStoredOnlyAfterSeveralClientsHaveUsedIt"}},
 	{"a few errors are a trouble", "server/troubles/requests_timeline.go", "sum.failed() < FailuresMin ||",
 		"sum.failed() < 1 ||", Finder{"./server/troubles", "TestHarmlessErrorsAreNoTrouble"}},
 	{"a single sick copy keeps its traffic", "server/steps/failing.go", "len(c.failing) <= len(c.passing)",

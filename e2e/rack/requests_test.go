@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -43,7 +44,7 @@ func TestAReleaseBreaksOneRoute(t *testing.T) {
 	defer hook.Close()
 	r.Must("alerts", "add", hook.URL)
 	r.Must("deploy", r.Source("shop", checkoutManifest), "-a", "shop")
-	keepShopping(t, r.client(), strings.TrimSuffix(r.url("shop"), "/"))
+	keepShopping(t, strings.TrimSuffix(r.url("shop"), "/"))
 	r.Await("the routes", time.Minute, func() (string, bool) {
 		time.Sleep(2 * time.Second) // each command takes CPU time
 		routes := document[reports.Report](r, "requests", "--json", "-a", "shop").Routes
@@ -110,9 +111,21 @@ func (w week) findsTheCause(console string) {
 	w.see("deployment", "Routes before and after")
 }
 
-// keepShopping sends a few requests a second until the test ends.
-func keepShopping(t *testing.T, client *http.Client, site string) {
+// visitorAt returns a client with its own loopback address.
+func visitorAt(host byte) *http.Client {
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, host)}}
+	return &http.Client{Timeout: 20 * time.Second, Transport: &http.Transport{
+		DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
+			_, port, _ := net.SplitHostPort(addr) // net/http has joined it
+			return dialer.DialContext(ctx, network, net.JoinHostPort("127.0.0.1", port))
+		},
+	}}
+}
+
+// keepShopping sends a few requests a second until the test ends, from enough addresses for the routes to be named.
+func keepShopping(t *testing.T, site string) {
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
+	clients := []*http.Client{visitorAt(1), visitorAt(2), visitorAt(3)}
 	var visitors sync.WaitGroup
 	t.Cleanup(visitors.Wait)
 	t.Cleanup(cancel)
@@ -122,7 +135,7 @@ func keepShopping(t *testing.T, client *http.Client, site string) {
 		visitors.Go(func() {
 			for n := 0; ctx.Err() == nil; n++ {
 				req, _ := http.NewRequestWithContext(ctx, method, site+fmt.Sprintf(path, n), nil) // the URL is valid
-				if answer, err := client.Do(req); err == nil {
+				if answer, err := clients[n%len(clients)].Do(req); err == nil {
 					answer.Body.Close()
 				}
 				time.Sleep(200 * time.Millisecond) // the pace of a visitor

@@ -17,10 +17,15 @@ const (
 	LatencyMetric = "slipway_router_route_latency"  // by app, service, route and bucket
 )
 
+// IsolatedLabel is "true" on the series of CountMetric that count isolated failures; see Counts.Isolated.
+const IsolatedLabel = "isolated"
+
 // The routes of requests that are not listed under their path.
 const (
 	NotFound = "(not found)"
 	Other    = "(other)"
+	// Unrecorded has the requests to a service whose manifest sets http.routes to false.
+	Unrecorded = "(not recorded)"
 )
 
 // Result says how a request ended.
@@ -62,6 +67,9 @@ var Buckets = [...]int{5, 10, 25, 50, 100, 200, 350, 500, 750, 1000, 1500, 2000,
 type Counts struct {
 	Results [len(resultNames)]uint64 `json:"results"`
 	Latency [len(Buckets)]uint64     `json:"latency"`
+	// Isolated counts those of Results that are failures, but say nothing about other clients: one client keeps
+	// failing, or hardly anybody uses the path. Routers of version 0.5 report none.
+	Isolated [len(resultNames)]uint64 `json:"isolated,omitzero"`
 }
 
 // RouteCounts is what a router has counted for one route.
@@ -82,6 +90,18 @@ func (c *Counts) Observe(result Result, took time.Duration) {
 		i++
 	}
 	c.Latency[i]++
+}
+
+// Plus returns the sum of two counts.
+func (c Counts) Plus(more *Counts) Counts {
+	for i := range c.Results {
+		c.Results[i] += more.Results[i]
+		c.Isolated[i] += more.Isolated[i]
+	}
+	for i := range c.Latency {
+		c.Latency[i] += more.Latency[i]
+	}
+	return c
 }
 
 // Total returns the number of requests.

@@ -19,7 +19,8 @@ type Service struct {
 
 // Request is a request that has begun.
 type Request struct {
-	// Pattern is its route, as far as that is known before the response.
+	// Pattern is its route, as far as that is known before the response. It can contain a secret, so it must never be
+	// stored or logged.
 	Pattern string
 
 	service        *Service
@@ -33,6 +34,9 @@ type Outcome struct {
 	Status int
 	Begun  time.Time
 	Took   time.Duration // until the head of the response
+	Client string        // its address
+	// NoRoutes means that the request counts only towards the service's total.
+	NoRoutes bool
 }
 
 // Begin looks up the route of a request. It does not allocate.
@@ -50,9 +54,10 @@ func (s *Service) Begin(method, target string) Request {
 	return req
 }
 
-// End counts the request. It returns the route that counted it, and the kind of line to log, or "" for none.
-func (req *Request) End(o Outcome) (pattern string, log requests.Kind) {
+// End counts the request. If it should be logged, End returns the name of its route and the kind of line.
+func (req *Request) End(o Outcome) (name string, log requests.Kind) {
 	s := req.service
+	c := clientAt(o.Client)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := req.route
@@ -60,9 +65,24 @@ func (req *Request) End(o Outcome) (pattern string, log requests.Kind) {
 		var buffer [patternMax]byte
 		r = s.table.place(fold(buffer[:0], req.method, req.target), exists(o.Status))
 	}
+	r.idle = 0
+	if !r.group || o.Result == requests.OK {
+		r.hits++
+	}
+	isolated := s.table.addClient(r, c).isolated(r, c, o)
+	if o.NoRoutes && r.pattern != requests.NotFound {
+		r = s.table.add(requests.Unrecorded)
+		r.idle = 0
+		r.hits++
+	}
 	r.counts.Observe(o.Result, o.Took)
-	r.hits++
-	return r.pattern, s.sample(r, o)
+	if isolated {
+		r.counts.Isolated[o.Result]++
+	}
+	if log = s.sample(r, o); log != "" {
+		name = s.table.publicName(r)
+	}
+	return name, log
 }
 
 // exists reports whether a status suggests that the app has the route.
@@ -74,13 +94,17 @@ func exists(status int) bool {
 func (s *Service) Take(key api.ServiceKey) (out []requests.RouteCounts) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	byName := map[string]requests.Counts{}
 	for _, r := range s.table.routes {
 		r.idle++
 		if r.counts.Total() > 0 {
-			out = append(out, requests.RouteCounts{Key: key, Route: r.pattern, Counts: r.counts})
+			name := s.table.publicName(r)
+			byName[name] = byName[name].Plus(&r.counts)
 			r.counts = requests.Counts{}
-			r.idle = 0
 		}
+	}
+	for name, counts := range byName {
+		out = append(out, requests.RouteCounts{Key: key, Route: name, Counts: counts})
 	}
 	s.table.age()
 	return out

@@ -59,10 +59,24 @@ func FuzzFold(f *testing.F) {
 	})
 }
 
+var addresses = []string{"192.0.2.1", "192.0.2.2", "2001:db8::1"}
+
+// visit sends a request from the next of three clients, and returns the pattern that the router had for it.
 func visit(s *Service, target string, status int) string {
+	visits++
+	return visitFrom(s, addresses[visits%len(addresses)], target, status)
+}
+
+var visits int
+
+func visitFrom(s *Service, addr, target string, status int) string {
 	req := s.Begin("GET", target)
-	pattern, _ := req.End(Outcome{Status: status})
-	return pattern
+	o := Outcome{Status: status, Client: addr}
+	if status >= 400 {
+		o.Result = requests.ClientError
+	}
+	req.End(o)
+	return req.Pattern
 }
 
 // word returns a different word for each number. Folding keeps it.
@@ -86,11 +100,13 @@ func TestAMillionPathsLeaveRealRoutesVisible(t *testing.T) {
 		var s Service
 		counted := map[string]uint64{}
 		var total uint64
-		visit(&s, "/rare", 200)
+		for range clientsMin {
+			visit(&s, "/rare", 200)
+		}
 		for n := 1; n <= 1_000_000; n++ {
 			visit(&s, flood.path(n), flood.status)
 			if n > 500_000 && n%100 == 0 {
-				visit(&s, "/orders/7", 200)
+				visitFrom(&s, addresses[n/100%3], "/orders/7", 200)
 			}
 			if n%100_000 == 0 {
 				for _, c := range s.Take(api.ServiceKey{}) {
@@ -99,10 +115,11 @@ func TestAMillionPathsLeaveRealRoutesVisible(t *testing.T) {
 				}
 			}
 		}
-		if len(counted) > routesMax || len(s.table.routes) > routesMax || len(s.table.branches) > routesMax*depthMax {
+		if len(counted) > routesMax || len(s.table.routes) > routesMax || len(s.table.branches) > routesMax*depthMax ||
+			len(s.table.audiences) > routesMax*depthMax {
 			t.Errorf("%s: %d routes and %d prefixes", name, len(counted), len(s.table.branches))
 		}
-		if total != 1_005_001 || counted["GET /orders/:id"] < 4950 || visit(&s, "/rare", 200) != "GET /rare" {
+		if total != 1_005_003 || counted["GET /orders/:id"] < 4950 || visit(&s, "/rare", 200) != "GET /rare" {
 			t.Errorf("%s: %d requests in %v", name, total, counted)
 		}
 		if flood.status == 404 && len(counted) != 3 {

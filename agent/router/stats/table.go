@@ -13,17 +13,20 @@ import (
 
 const (
 	// A new pattern gets a route at once while the table has fewer than routesFree, and its prefix has fewer than
-	// branchesFree branches. After that it must recur recurMin times. Until then a group counts it: "GET /blog/*".
+	// branchesFree branches and no group. After that it must recur recurMin times. Until then a group counts it:
+	// "GET /blog/*".
 	routesFree   = 100
 	branchesFree = 16
 	recurMin     = 5
 	// Groups are added while the table has fewer than routesGrouped routes. It never has more than routesMax, besides
-	// requests.NotFound and requests.Other.
+	// requests.NotFound, requests.Other and requests.Unrecorded.
 	routesGrouped = 125
 	routesMax     = 150
-	// A prefix with branchesMany branches is probably followed by slugs. One more needs 1/groupShare of its group's hits.
-	branchesMany = 32
+	// A group with groupShare times the hits of a pattern takes that pattern in, because their prefix is probably
+	// followed by slugs. At the top level, where unrelated pages meet, that applies only to patterns after the first
+	// branchesMany.
 	groupShare   = 20
+	branchesMany = 32
 	// These count calls of Take: hits are halved every 5 minutes, and a route is removed after an hour without requests.
 	halveEvery = 20
 	idleMax    = 240
@@ -33,19 +36,23 @@ const (
 type route struct {
 	pattern string
 	counts  requests.Counts // since the last Take
-	hits    uint64          // recent requests
+	hits    uint64          // recent requests; for a group only the successful ones, so that scanners add none
 	idle    int             // calls of Take since its last request
+	group   bool            // it counts the patterns that have no route of their own
+	worked  bool            // it has had a good response
+	shared  *audience       // of its public name; nil until enough clients have used the whole pattern
 	removed bool
 	logged  logBudget
 }
 
-// table decides which patterns get a route of their own.
+// table decides which patterns get a route of their own. It exists only in memory; see publicName for what is stored.
 type table struct {
 	routes map[string]*route
 	// branches has each prefix of each route, with the number of different segments that follow it.
 	branches   map[string]int
-	candidates *[1024]candidate // nil until a pattern has to wait
-	refused    bool             // a recurring pattern found the table full
+	audiences  map[string]*audience // of each prefix in branches
+	candidates *[1024]candidate     // nil until a pattern has to wait
+	refused    bool                 // a recurring pattern found the table full
 	takes      int
 }
 
@@ -66,25 +73,32 @@ func (t *table) place(pattern []byte, exists bool) *route {
 	branches := t.branches[string(prefix)]
 	group := t.group(prefix)
 	switch {
-	case len(t.routes) < routesFree && branches < branchesFree, t.promotes(pattern, branches, group):
+	case len(t.routes) < routesFree && branches < branchesFree && group == nil, t.promotes(pattern, branches, group):
 		return t.add(string(pattern))
 	case group != nil:
 		return group
 	case len(t.routes) < routesGrouped:
-		return t.add(string(prefix) + "/*")
+		group = t.add(string(prefix) + "/*")
+	default:
+		group = t.add(requests.Other)
 	}
-	return t.add(requests.Other)
+	group.group = true
+	return group
 }
 
 // promotes records an occurrence of a pattern, and reports whether the pattern now gets a route.
 func (t *table) promotes(pattern []byte, branches int, group *route) bool {
 	hits := t.vote(pattern)
-	if hits < recurMin || branches >= branchesMany && group != nil && hits*groupShare < group.hits {
+	outweighed := group != nil && hits*groupShare < group.hits
+	if hits < recurMin || outweighed && (!isTopLevel(group.pattern) || branches >= branchesMany) {
 		return false
 	}
 	t.refused = len(t.routes) >= routesMax
 	return !t.refused
 }
+
+// isTopLevel reports whether a pattern has at most one segment.
+func isTopLevel(pattern string) bool { return strings.Count(pattern, "/") <= 1 }
 
 // vote records an occurrence of a pattern, and returns a lower bound of its recent occurrences.
 func (t *table) vote(pattern []byte) uint64 {
@@ -127,6 +141,7 @@ func (t *table) add(pattern string) *route {
 	if t.routes == nil {
 		t.routes = map[string]*route{}
 		t.branches = map[string]int{}
+		t.audiences = map[string]*audience{}
 	}
 	if t.routes[pattern] == nil {
 		t.routes[pattern] = &route{pattern: pattern}
@@ -135,15 +150,18 @@ func (t *table) add(pattern string) *route {
 	return t.routes[pattern]
 }
 
-// link adds a pattern and its prefixes to t.branches.
+// link adds a pattern and its prefixes to t.branches and t.audiences.
 func (t *table) link(pattern string) {
 	if _, known := t.branches[pattern]; known {
 		return
 	}
 	t.branches[pattern] = 0
-	if slash := strings.LastIndexByte(pattern, '/'); slash >= 0 {
-		t.link(pattern[:slash])
-		t.branches[pattern[:slash]]++
+	if t.audiences[pattern] == nil {
+		t.audiences[pattern] = &audience{}
+	}
+	if prefix := parent(pattern); prefix != "" {
+		t.link(prefix)
+		t.branches[prefix]++
 	}
 }
 
@@ -157,6 +175,11 @@ func (t *table) age() {
 		least.removed = true
 		t.refused = false
 	}
+	t.takes++
+	if t.takes%halveEvery == 0 {
+		t.foldSiblings()
+		t.halve()
+	}
 	clear(t.branches)
 	for pattern, r := range t.routes {
 		if r.removed = r.removed || r.idle >= idleMax; r.removed {
@@ -165,9 +188,19 @@ func (t *table) age() {
 			t.link(pattern)
 		}
 	}
-	t.takes++
-	if t.takes%halveEvery == 0 {
-		t.halve()
+	maps.DeleteFunc(t.audiences, func(prefix string, _ *audience) bool {
+		_, used := t.branches[prefix]
+		return !used
+	})
+}
+
+// foldSiblings removes the routes that are only one of many in the group beside them, such as single products.
+func (t *table) foldSiblings() {
+	for _, r := range t.routes {
+		group := t.routes[parent(r.pattern)+"/*"]
+		if group != nil && !isTopLevel(r.pattern) && (r.hits+1)*groupShare < group.hits {
+			r.removed = true
+		}
 	}
 }
 

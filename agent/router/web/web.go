@@ -29,6 +29,9 @@ type Options struct {
 	pages map[int]*Page
 }
 
+// NoRoutes reports whether the service forbids recording the paths of its requests. o may be nil.
+func (o *Options) NoRoutes() bool { return o != nil && o.spec.NoRoutes }
+
 // New returns an empty set whose services log their requests.
 func New(logs *accesslog.Logs) *Set { return &Set{known: map[api.ServiceKey]*Options{}, logs: logs} }
 
