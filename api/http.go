@@ -2,8 +2,8 @@ package api
 
 import "time"
 
-// HTTP is what routers do with the requests for a service besides passing them on. Except for load shedding, all of
-// it is off unless it is set.
+// HTTP is what routers do with the requests for a service besides passing them on. Except for load shedding and
+// recording routes, all of it is off unless it is set.
 type HTTP struct {
 	// RequestID gives each request an ID, in the header X-Request-Id.
 	RequestID bool `json:"request_id,omitempty" since:"6"`

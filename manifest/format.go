@@ -22,6 +22,7 @@ const (
 	formatBackups     = 14 // files and caches have frequent backups and automatic restores
 	formatRenames     = 14 // data follows a renamed resource, service or volume
 	formatDenylist    = 15 // routers refuse the clients on a denylist
+	formatNoRoutes    = 15 // routers can be kept from recording paths
 )
 
 // unsupported is what the format of a rack does not support yet.

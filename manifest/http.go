@@ -48,13 +48,15 @@ func (l *loader) http(s *Service, n *tree.Node) {
 		Headers:   l.responseHeaders(spec, n.Get("headers")), HSTS: l.hsts(spec, n.Get("hsts")),
 		CORS: l.cors(spec, n.Get("cors")), ForwardAuth: l.forwardAuth(spec, n.Get("forwardAuth")),
 		StripPrefix: n.Get("stripPrefix").Flag(false),
+		NoRoutes:    !n.Get("routes").Flag(true),
 	}
 	spec.HTTP.Concurrency, _ = grammar.ParseConcurrency(n.Get("concurrency").String("auto"))
 	spec.HTTP.Open = l.openPaths(spec, n.Get("open"))
 	l.checkLoginKeys(spec, n)
 }
 
-// refusesHTTP refuses the keys that the format of the rack does not have. Without them, a service would be open.
+// refusesHTTP refuses the keys that the format of the rack does not have. Without them, a service would be open,
+// or its paths would be recorded.
 func (l *loader) refusesHTTP(spec *api.ServiceSpec, n *tree.Node) bool {
 	for _, key := range []string{"forwardAuth", "open", "cors", "headers", "hsts", "stripPrefix"} {
 		if l.options.lacksPaths() && n.Get(key) != nil {
@@ -62,6 +64,11 @@ func (l *loader) refusesHTTP(spec *api.ServiceSpec, n *tree.Node) bool {
 				Hint("finish its upgrade: slipway rack upgrade --finish")
 			return true
 		}
+	}
+	if format := l.options.Format; format != 0 && format < formatNoRoutes && !n.Get("routes").Flag(true) {
+		l.Problem(n.Get("routes"), "service %s: http.routes needs a newer format of the rack", spec.Name).
+			Hint("finish its upgrade: slipway rack upgrade --finish")
+		return true
 	}
 	return false
 }

@@ -25,7 +25,8 @@ func (s CLI) requestsCommand() *cobra.Command {
 		Long: "Find out which routes are failing or slow. The command lists the app's routes\n" +
 			"with their request rate, error rate and p95 latency, followed by recent failed\n" +
 			"and slow requests. Paths that differ only by an ID are grouped, as in\n" +
-			"/orders/:id.\n\n" +
+			"/orders/:id. A path is shown only once three different client addresses have\n" +
+			"used it, and is counted under a route such as GET /* until then.\n\n" +
 			"The APP and ROUTER columns show whether the 5xx responses came from your app or\n" +
 			"from the router. SHED counts the requests that the router refused because of\n" +
 			"overload.",
@@ -115,6 +116,9 @@ func (s CLI) printRouteStatistics(r *reports.Report, limit int) error {
 	}, rows)
 	if more := len(r.Routes) - len(rows); more > 0 {
 		s.Say("%s; to see all, add --limit 0", shell.Count(more, "more route"))
+	}
+	if note := r.Note(); note != "" {
+		s.Say("%s", note)
 	}
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"slipway/api"
@@ -70,6 +71,19 @@ func (r *Report) ReadRecent(ctx context.Context, rack Rack) error {
 		return seen[alike] > alikeMax
 	})
 	return err
+}
+
+// Note explains why r.Routes shows no paths, or returns "" if there is nothing to explain.
+func (r *Report) Note() string {
+	for _, route := range r.Routes {
+		switch {
+		case route.Route == requests.Unrecorded:
+			return fmt.Sprintf("The paths of %s are not recorded while its manifest sets http.routes to false.", route.Service)
+		case route.Errors() > 0 && strings.HasSuffix(route.Route, " /*"):
+			return fmt.Sprintf("%s includes the paths that fewer than three client addresses have used.", route.Route)
+		}
+	}
+	return ""
 }
 
 func (r *Report) warn(text string) {

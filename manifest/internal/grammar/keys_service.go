@@ -389,6 +389,7 @@ func httpKeys() Rule {
 		}),
 		"rate":      rate.or(tableOf(Keys{"limit": rate, "burst": whole(1, 100_000)})),
 		"requestId": flag(),
+		"routes":    flag(),
 	})
 }
 
