@@ -102,9 +102,10 @@ type Silence struct {
 	Reason  string    `json:"reason,omitempty"`
 }
 
-// Covers reports whether the silence is about a trouble.
+// Covers reports whether the silence is about a trouble. The key of a service's failing requests covers all its routes.
 func (s *Silence) Covers(t *Trouble) bool {
-	return (s.App == "" || s.App == t.App) && (s.Trouble == "" || s.Trouble == t.Key || s.Trouble == string(t.Kind))
+	named := s.Trouble == t.Key || s.Trouble == string(t.Kind) || s.Trouble+"/"+t.Route == t.Key
+	return (s.App == "" || s.App == t.App) && (s.Trouble == "" || named)
 }
 
 // Channels is who is told about troubles, and what is held back.

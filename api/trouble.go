@@ -72,6 +72,9 @@ type Trouble struct {
 	// App is "" for a trouble of the rack. Object is the name of what has the trouble; for machines, the ID.
 	App    AppName `json:"app,omitempty"`
 	Object string  `json:"object"`
+	// Route is the failing route of a trouble of the kind "requests", such as "POST /checkout". It is also the last part
+	// of Key. It is "" if the trouble is about the whole service.
+	Route string `json:"route,omitempty"`
 	// State is one word: "down", "late", "failed". Summary says it in a few, without the app: "web is down".
 	State   string `json:"state"`
 	Summary string `json:"summary"`

@@ -120,7 +120,11 @@ func (c troublesCollector) Collect(ch chan<- prometheus.Metric) {
 		return
 	}
 	gauge(troublesDesc, int64(len(list)))
+	series := map[[4]string]bool{} // the failing routes of a service have the same labels
 	for _, t := range list {
-		gauge(troubleDesc, 1, string(t.Kind), string(t.App), t.Object, t.State)
+		series[[4]string{string(t.Kind), string(t.App), t.Object, t.State}] = true
+	}
+	for labels := range series {
+		gauge(troubleDesc, 1, labels[:]...)
 	}
 }

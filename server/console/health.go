@@ -135,7 +135,7 @@ func (v *vitals) outage() (health, bool) {
 // failing applies if visitors get errors.
 func (v *vitals) failing() (health, bool) {
 	t := v.traffic
-	known := slices.IndexFunc(v.wrong.All, func(t api.Trouble) bool { return t.Kind == api.TroubleRequests })
+	known := slices.IndexFunc(v.wrong.All, func(t api.Trouble) bool { return t.Kind == api.TroubleRequests && t.Urgent })
 	if t.errorRate() < errorsNotable {
 		if known < 0 {
 			return health{}, false

@@ -32,7 +32,7 @@ func TestHealthyOnlyIfVisitorsAreServed(t *testing.T) {
 		"warn 2% of requests are failing":            func(v *vitals) { v.traffic.failed = 60 },
 		"warn 50% of requests are failing: 1 of 2":   func(v *vitals) { v.traffic = traffic{total: 2, failed: 1} },
 		"bad 10% of requests are failing":            func(v *vitals) { v.app.Status, v.traffic.failed = "updating", 300 },
-		"bad Some requests are failing: the summary": func(v *vitals) { ail(v, api.TroubleRequests, "web", "failing") },
+		"warn Needs attention: the":                  func(v *vitals) { ail(v, api.TroubleRequests, "web", "failing") },
 		"warn Not ready: web has no ready copy":      func(v *vitals) { v.services[0].Ready = 0 },
 		"bad Needs attention: the summary":           func(v *vitals) { ail(v, api.TroubleDatabase, "db", "down") },
 		"warn Needs attention: the summary":          func(v *vitals) { ail(v, api.TroubleBackup, "db", "failed") },
@@ -44,6 +44,10 @@ func TestHealthyOnlyIfVisitorsAreServed(t *testing.T) {
 		"bad Deployment failed":                      func(v *vitals) { v.app.Status = "failed" },
 		"go Deploying":                               func(v *vitals) { v.app.Status = "updating" },
 		"warn Rolling back":                          func(v *vitals) { v.app.Status = "rolling-back" },
+		"bad Some requests are failing: the summary": func(v *vitals) {
+			ail(v, api.TroubleRequests, "web", "failing")
+			v.wrong.All[0].Urgent = true
+		},
 		"bad Down: web has no ready copy": func(v *vitals) {
 			v.services[0].Ready = 0
 			ail(v, api.TroubleService, "web", api.TroubleDown)

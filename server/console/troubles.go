@@ -137,7 +137,7 @@ func (w *wrong) states(apps ...api.AppInfo) []appState {
 		case t == nil && a.Status == "running" && len(a.Pauses.All()) > 0:
 			out[i].State = "paused"
 		case t == nil:
-		case ofCopies(t), t.Kind == api.TroubleRequests:
+		case ofCopies(t), t.Kind == api.TroubleRequests && t.Urgent:
 			out[i].State = t.State
 		case a.Status == "running":
 			out[i].State = "in trouble"

@@ -156,6 +156,9 @@ func rank(t *api.Trouble) int {
 // add adds a trouble. It sets the key, leaves out evidence that is empty, and shortens the rest.
 func (s *search) add(t api.Trouble) {
 	t.Key, t.Since = api.TroubleKey(t.Kind, t.App, t.Object), t.Since.UTC()
+	if t.Route != "" {
+		t.Key += "/" + t.Route
+	}
 	t.Reason = cmp.Or(t.Reason, api.Reason(string(t.Kind)+"_"+t.State))
 	var evidence []string
 	for _, text := range t.Evidence {

@@ -1,7 +1,6 @@
 package troubles
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -14,10 +13,10 @@ import (
 const (
 	// RequestHistory is how far back the series for JudgeRequests must go.
 	RequestHistory = time.Hour
-	// A deployment is suspected of failures that begin within suspectFor of its end. They are compared with the
-	// baselineSpan before it.
-	suspectFor   = 15 * time.Minute
-	baselineSpan = 15 * time.Minute
+	// A deployment is never suspected of failures that begin more than suspectFor after its end.
+	suspectFor = 15 * time.Minute
+	// sampleSpan is how long after a deployment a sample can still have requests to the previous release.
+	sampleSpan = 15 * time.Second
 )
 
 // FailingRoute is a route whose requests are failing.
@@ -36,56 +35,78 @@ type routeKey struct {
 // onset describes how a route began to fail.
 type onset struct {
 	since      time.Time
-	deployment api.DeploymentID // that came just before; "" for none
-	baseline   requestCount     // before that deployment
+	regressed  bool             // it used to work, and the failures are not isolated ones
+	deployment api.DeploymentID // whose release has been failing from the start; "" for none
+	baseline   requestCount     // before the failures
 }
 
-// JudgeRequests returns an app's failing routes, the one with the most failures first. series has the app's samples of
-// requests.CountMetric. known is the previous result, which remembers the onsets that series no longer shows.
+// JudgeRequests returns an app's failing routes. series has the app's samples of requests.CountMetric. known is the
+// previous result, which remembers the onsets that series no longer shows.
 func JudgeRequests(
 	v *state.View, app api.AppName, series []api.MetricsSeries, known []FailingRoute, now time.Time,
 ) (found []FailingRoute) {
-	for key, all := range timelines(series) {
-		all.excuseLeavers(now)
-		failing := all.failing(now)
-		if len(failing) == 0 {
-			continue
-		}
-		f := FailingRoute{routeKey: key, onset: onset{since: failing[0].at}, count: failing.sum()}
-		if now.Sub(f.since) < RequestHistory-suspectFor-baselineSpan {
-			f.blame(firstSuspect(v, app, f.since, all), all)
-		} else if i := slices.IndexFunc(known, func(k FailingRoute) bool { return k.routeKey == key }); i >= 0 {
-			f.onset = known[i].onset
-		}
-		found = append(found, f)
+	earlier := map[routeKey]onset{}
+	for _, f := range known {
+		earlier[f.routeKey] = f.onset
 	}
-	slices.SortFunc(found, func(a, b FailingRoute) int {
-		return cmp.Or(cmp.Compare(b.count.failed(), a.count.failed()), cmp.Compare(a.service, b.service),
-			cmp.Compare(a.route, b.route))
-	})
+	everything, widespread := timelines(series, true, now), timelines(series, false, now)
+	for key, all := range everything {
+		before, open := earlier[key]
+		var o onset
+		if before.regressed || !tooBroad(key, widespread, now) {
+			o = regression(v, app, widespread[key], before, now)
+		}
+		if !o.regressed && (open || !tooBroad(key, everything, now)) {
+			o.since = all.failingSince(now)
+		}
+		if !o.since.IsZero() {
+			found = append(found, FailingRoute{key, o, all[len(all.before(o.since)):].sum()})
+		}
+	}
 	return found
 }
 
-// blame attributes the failures to a deployment, if there is one, and the error rate has at least doubled with it.
-func (f *FailingRoute) blame(d *api.Deployment, all timeline) {
-	if d == nil {
-		return
+// tooBroad reports whether a key stands for a whole service, although one of its routes has enough failures to be
+// judged by itself.
+func tooBroad(whole routeKey, all map[routeKey]timeline, now time.Time) bool {
+	if whole.route != "" {
+		return false
 	}
-	before := all.between(d.Created.Add(-baselineSpan), d.Created)
-	baseline := before.sum()
-	if sound := before.sinceLastFailure().sum(); sound.total*f.count.share() >= 2*FailuresMin {
-		baseline = sound // earlier failures were over
+	for key, l := range all {
+		if key.service == whole.service && key != whole && l.judged(now).sum().failed() >= FailuresMin {
+			return true
+		}
 	}
-	if 2*baseline.share() <= f.count.share() {
-		f.deployment = d.ID
-		f.baseline = baseline
+	return false
+}
+
+// regression returns the onset of a route that used to work and is failing now. For any other route, it is zero.
+func regression(v *state.View, app api.AppName, l timeline, known onset, now time.Time) onset {
+	failing, recent := l.failing(now)
+	if len(failing) == 0 {
+		return onset{}
 	}
+	o := onset{since: failing[0].at, regressed: true, baseline: l.before(failing[0].at).usual()}
+	forgotten := o.baseline.total == 0 || now.Sub(o.since) > RequestHistory/2
+	if forgotten && known.regressed && recent.worseThan(known.baseline) {
+		return known
+	}
+	if !recent.worseThan(o.baseline) {
+		return onset{}
+	}
+	// A release under which the route has worked is not named, however recent it is.
+	if d := firstSuspect(v, app, o.since, l); d != nil {
+		released := l.before(o.since).between(d.Ended.Add(sampleSpan), now).sum()
+		if !d.Status.Ended() || !released.betterThan(failing.sum().share()) {
+			o.deployment = d.ID
+		}
+	}
+	return o
 }
 
 // firstSuspect is deploymentBefore. But if another deployment came just before that one, and no sample shows that the
 // route worked in between, either may be at fault. It then returns the first.
 func firstSuspect(v *state.View, app api.AppName, at time.Time, all timeline) *api.Deployment {
-	const sampleSpan = 15 * time.Second
 	d := deploymentBefore(v, app, at)
 	for d != nil {
 		earlier := deploymentBefore(v, app, d.Created.Add(-time.Nanosecond))
@@ -115,16 +136,28 @@ func deploymentBefore(v *state.View, app api.AppName, at time.Time) *api.Deploym
 }
 
 // timelines adds up the series of all nodes by route, and by service. It leaves out the requests that were shed or
-// found no copy, because the service's own trouble reports those.
-func timelines(series []api.MetricsSeries) map[routeKey]timeline {
+// found no copy, because the service's own trouble reports those. Unless withIsolated is set, it also leaves out
+// isolated failures, and routes that never worked do not count towards their service.
+func timelines(series []api.MetricsSeries, withIsolated bool, now time.Time) map[routeKey]timeline {
+	worked := map[routeKey]bool{}
+	for _, s := range series {
+		if s.Labels["result"] == requests.OK.String() && len(s.Points) > 0 {
+			worked[routeOf(s)] = true
+		}
+	}
 	counts := map[routeKey]map[int64]requestCount{}
 	for _, s := range series {
 		result, ok := requests.ParseResult(s.Labels["result"])
-		if !ok || result == requests.Shed || result == requests.Unavailable || s.Labels["route"] == requests.NotFound {
+		if !ok || result == requests.Shed || result == requests.Unavailable || s.Labels["route"] == requests.NotFound ||
+			!withIsolated && s.Labels[requests.IsolatedLabel] != "" {
 			continue
 		}
-		service := api.ServiceName(s.Labels["service"])
-		for _, key := range []routeKey{{service, s.Labels["route"]}, {service, ""}} {
+		route := routeOf(s)
+		keys := []routeKey{route}
+		if route.route != "" && (withIsolated || worked[route]) {
+			keys = append(keys, routeKey{service: route.service})
+		}
+		for _, key := range keys {
 			if counts[key] == nil {
 				counts[key] = map[int64]requestCount{}
 			}
@@ -136,8 +169,17 @@ func timelines(series []api.MetricsSeries) map[routeKey]timeline {
 		for _, at := range slices.Sorted(maps.Keys(byTime)) {
 			out[key] = append(out[key], requestSample{time.UnixMilli(at), byTime[at]})
 		}
+		out[key].excuseLeavers(now)
 	}
 	return out
+}
+
+func routeOf(s api.MetricsSeries) routeKey {
+	key := routeKey{api.ServiceName(s.Labels["service"]), s.Labels["route"]}
+	if key.route == requests.Unrecorded {
+		key.route = ""
+	}
+	return key
 }
 
 func addPoints(byTime map[int64]requestCount, result requests.Result, points []api.MetricsPoint) {
@@ -145,6 +187,8 @@ func addPoints(byTime map[int64]requestCount, result requests.Result, points []a
 		c := byTime[p.At.UnixMilli()]
 		c.total += p.Value
 		switch result {
+		case requests.OK:
+			c.ok += p.Value
 		case requests.AppError:
 			c.byApp += p.Value
 		case requests.RouterError:

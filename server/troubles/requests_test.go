@@ -2,6 +2,8 @@ package troubles_test
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,7 +12,10 @@ import (
 	"slipway/server/troubles"
 )
 
-const webFails = "requests/shop/web failing"
+const (
+	webFails      = "requests/shop/web failing"
+	checkoutFails = "requests/shop/web/POST /checkout failing"
+)
 
 // visited is a rack whose app gets requests.
 type visited struct {
@@ -60,15 +65,15 @@ func TestAReleaseThatBreaksARouteIsNamed(t *testing.T) {
 	began := r.Now().Add(15 * time.Second)
 	for _, d := range []time.Duration{45 * time.Second, 8 * time.Minute, troubles.RequestHistory} {
 		r.serve(d, checkouts(2))
-		got := r.want(webFails)[0]
+		got := r.want(checkoutFails)[0]
 		r.says(got, "20% of POST /checkout requests are failing, starting with v2 (0% before)",
-			"Roll back with: slipway rollback v1 -a shop")
+			"Only the timing points to this release", "roll back with: slipway rollback v1 -a shop")
 		if got.Since.Sub(began).Abs() > time.Second {
 			t.Errorf("since %s, want %s", got.Since, began)
 		}
 	}
 	r.release()
-	if advice := r.want(webFails)[0].Advice; advice != "" {
+	if advice := r.want(checkoutFails)[0].Advice; advice != "" {
 		t.Errorf("after the next release: %s", advice)
 	}
 	r.serve(45*time.Second, checkouts(0))
@@ -80,20 +85,25 @@ func TestAReleaseIsBlamedOnlyForWhatItChanged(t *testing.T) {
 		before visits
 		sound  time.Duration // after the release
 		blame  string
+		urgent bool
 	}{
 		"it failed before":    {before: checkouts(6)},
-		"it fails much later": {before: checkouts(0), sound: 20 * time.Minute},
-		"it got worse":        {before: checkouts(1), blame: "with v2 (10% before)"},
-		"it is new":           {blame: "with v2 (no requests before)"},
+		"it fails much later": {before: checkouts(0), sound: 20 * time.Minute, urgent: true},
+		"it worked at first":  {before: checkouts(0), sound: time.Minute, urgent: true},
+		"it never worked":     {before: visits{"POST /checkout": {requests.ClientError: 4, requests.AppError: 6}}},
+		"it only refused":     {before: visits{"POST /checkout": {requests.ClientError: 10}}},
+		"it got worse":        {before: checkouts(1), blame: "with v2 (10% before)", urgent: true},
+		"it is new":           {},
 	} {
 		r := &visited{rack: running(t)}
 		r.serve(5*time.Minute, c.before)
 		r.release()
 		r.serve(c.sound, checkouts(0))
 		r.serve(2*time.Minute, checkouts(6))
-		got := r.want(webFails)[0]
+		got := r.want(checkoutFails)[0]
 		r.says(got, "60% of POST /checkout requests are failing, starting "+c.blame)
-		if (got.Advice == "") != (c.blame == "") {
+		if (got.Advice == "") != (c.blame == "") || strings.Contains(got.Summary, "with v") != (c.blame != "") ||
+			got.Urgent != c.urgent {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
@@ -142,7 +152,54 @@ func TestARouteThatHangsIsNamed(t *testing.T) {
 	r.serve(5*time.Minute, checkouts(0))
 	r.release()
 	r.serve(2*time.Minute, visits{"POST /checkout": {requests.Unanswered: 10}, "GET /": {requests.OK: 5000}})
-	r.says(r.want(webFails)[0], "100% of POST /checkout requests are failing, starting with v2", "80 clients gave up")
+	r.says(r.want(checkoutFails)[0], "100% of POST /checkout requests are failing, starting with v2", "80 clients gave up")
+}
+
+func TestErrorsOfTheRouterSuggestNoRollback(t *testing.T) {
+	r := &visited{rack: running(t)}
+	r.serve(5*time.Minute, checkouts(0))
+	r.release()
+	r.serve(2*time.Minute, visits{"POST /checkout": {requests.RouterError: 10}})
+	if got := r.want(checkoutFails)[0]; !got.Urgent || got.Advice != "" {
+		t.Errorf("%+v", got)
+	}
+}
+
+func TestAReleaseIsNotBlamedForAKnownCause(t *testing.T) {
+	r := &visited{rack: running(t)}
+	r.serve(5*time.Minute, checkouts(0))
+	r.release()
+	r.serve(2*time.Minute, checkouts(10))
+	for p := range r.State.View().LiveOf(api.ServiceKey{App: "shop", Service: "web"}) {
+		r.crash(p)
+	}
+	list := r.find()
+	i := slices.IndexFunc(list, func(t api.Trouble) bool { return t.Kind == api.TroubleRequests })
+	if got := list[i]; got.Cause == "" || got.Advice != "" || strings.Contains(got.Summary, "with v") {
+		t.Errorf("%+v", list)
+	}
+}
+
+func TestAServiceWithoutRoutesIsJudgedAsAWhole(t *testing.T) {
+	r := &visited{rack: running(t)}
+	r.serve(5*time.Minute, visits{requests.Unrecorded: {requests.OK: 100}})
+	r.release()
+	r.serve(time.Minute, visits{requests.Unrecorded: {requests.OK: 80, requests.AppError: 20}})
+	r.says(r.want(webFails)[0], "20% of requests to web are failing, starting with v2")
+}
+
+// A message that the service has recovered would be false.
+func TestAFailingServiceStaysATroubleWhenARouteIsNamed(t *testing.T) {
+	r := &visited{rack: running(t)}
+	r.serve(5*time.Minute, visits{"GET /": {requests.OK: 1}, "POST /checkout": {requests.OK: 1}})
+	r.serve(45*time.Second, visits{"GET /": {requests.AppError: 1}, "POST /checkout": {requests.AppError: 1}})
+	r.want(webFails)
+	r.serve(time.Minute, visits{"POST /checkout": {requests.AppError: 1}})
+	for _, got := range r.want(webFails, checkoutFails) {
+		if silence := (api.Silence{Trouble: "requests/shop/web"}); !got.Urgent || !silence.Covers(&got) {
+			t.Errorf("not urgent, or not silenced with its service: %+v", got)
+		}
+	}
 }
 
 func TestTheRightOneOfSeveralReleasesIsNamed(t *testing.T) {
@@ -151,7 +208,7 @@ func TestTheRightOneOfSeveralReleasesIsNamed(t *testing.T) {
 	r.release()
 	r.release() // no request tells them apart, so a rollback to v2 might not help
 	r.serve(3*time.Minute, checkouts(10))
-	got := r.want(webFails)[0]
+	got := r.want(checkoutFails)[0]
 	r.says(got, "starting with v2")
 	if got.Advice != "" {
 		t.Errorf("advice: %s", got.Advice)
@@ -160,5 +217,5 @@ func TestTheRightOneOfSeveralReleasesIsNamed(t *testing.T) {
 	r.serve(time.Minute, checkouts(0))
 	r.release()
 	r.serve(time.Minute, checkouts(10))
-	r.says(r.want(webFails)[0], "100% of POST /checkout requests are failing, starting with v5 (0% before)", "rollback v4")
+	r.says(r.want(checkoutFails)[0], "100% of POST /checkout requests are failing, starting with v5 (0% before)", "rollback v4")
 }

@@ -1,6 +1,11 @@
 package reports
 
-import "testing"
+import (
+	"strings"
+	"testing"
+
+	"slipway/internal/requests"
+)
 
 func TestRoutesThatGotWorseComeFirst(t *testing.T) {
 	route := func(name string, errors uint64, p95 float64) Route {
@@ -15,5 +20,16 @@ func TestRoutesThatGotWorseComeFirst(t *testing.T) {
 	}
 	if got != "broken slower same new gone " {
 		t.Errorf("the order is: %s", got)
+	}
+}
+
+func TestMissingPathsAreExplained(t *testing.T) {
+	for route, want := range map[string]string{
+		requests.Unrecorded: "http.routes", "POST /*": "fewer than three client addresses", "GET /blog/*": "",
+	} {
+		r := Report{Routes: []Route{{Key: Key{Service: "web", Route: route}, AppErrors: 1}}}
+		if got := r.Note(); !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("%s: %q", route, got)
+		}
 	}
 }
