@@ -37,7 +37,7 @@ type onset struct {
 	since      time.Time
 	regressed  bool             // it used to work, and the failures are not isolated ones
 	deployment api.DeploymentID // whose release has been failing from the start; "" for none
-	baseline   requestCount     // before the failures
+	baseline   requestCount     // before that deployment, or else before the failures
 }
 
 // JudgeRequests returns an app's failing routes. series has the app's samples of requests.CountMetric. known is the
@@ -96,9 +96,11 @@ func regression(v *state.View, app api.AppName, l timeline, known onset, now tim
 	}
 	// A release under which the route has worked is not named, however recent it is.
 	if d := firstSuspect(v, app, o.since, l); d != nil {
-		released := l.before(o.since).between(d.Ended.Add(sampleSpan), now).sum()
-		if !d.Status.Ended() || !released.betterThan(failing.sum().share()) {
+		before := l.before(d.Created.Add(time.Millisecond)).usual()
+		after := l.before(o.since).between(d.Ended.Add(sampleSpan), now).sum()
+		if before.ok > 0 && !(d.Status.Ended() && after.betterThan(failing.sum().share())) {
 			o.deployment = d.ID
+			o.baseline = before
 		}
 	}
 	return o

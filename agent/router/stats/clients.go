@@ -17,6 +17,8 @@ const (
 	aloneAfter = time.Hour
 	// leadMax limits the lead of a route's noisiest client, so that another can take its place.
 	leadMax = 20
+	// A failure is the first of its kind if no other came within recentFailure.
+	recentFailure = 10 * time.Minute
 )
 
 // client is the hash of a client's address. It never leaves the router's memory.
@@ -41,6 +43,7 @@ type audience struct {
 	switched time.Time // when served last changed from one client to another
 	noisiest client    // the winner of a majority vote among the failures
 	lead     int
+	failed   time.Time // the latest failure
 }
 
 func (a *audience) shared() bool { return len(a.clients) == clientsMin }
@@ -98,17 +101,23 @@ func (a *audience) isolated(r *route, c client, o Outcome) bool {
 	if o.Result != requests.AppError && o.Result != requests.RouterError && o.Result != requests.Unanswered {
 		return false
 	}
-	repeated := a.voteNoisiest(c)
+	noisiest := a.voteNoisiest(c, o.Begun)
 	if r.worked && a.served == c && (a.switched.IsZero() || o.Begun.Sub(a.switched) >= aloneAfter) {
 		return false // there are no other clients
 	}
 	// Scanners try paths that nobody else uses. Their failures must not add up under the name that such paths share.
 	unnamed := o.NoRoutes || r.shared == nil
-	return repeated || unnamed && !r.worked || r.group && isTopLevel(r.pattern)
+	return noisiest || unnamed && !r.worked || r.group && isTopLevel(r.pattern)
 }
 
-// voteNoisiest records a client's failure, and reports whether that client already had the most.
-func (a *audience) voteNoisiest(c client) bool {
+// voteNoisiest records a client's failure, and reports whether no other client has had as many recently. That
+// includes a first failure, or one client would count once on each router.
+func (a *audience) voteNoisiest(c client, now time.Time) bool {
+	if now.Sub(a.failed) > recentFailure {
+		a.noisiest = c
+		a.lead = 0
+	}
+	a.failed = now
 	switch {
 	case a.noisiest == c:
 		a.lead = min(a.lead+1, leadMax)

@@ -102,3 +102,28 @@ func TestManySiblingsAreFolded(t *testing.T) {
 		t.Errorf("want one route for 500 products, and 40 for an API: %q", slices.Sorted(maps.Keys(names)))
 	}
 }
+
+func TestOneClientsFailuresAreIsolated(t *testing.T) {
+	for name, c := range map[string]struct {
+		served, failing []string
+		isolated        uint64
+	}{
+		"one of several": {addresses, addresses[:1], 30},
+		"all of several": {addresses, addresses, 1},
+		"the only one":   {addresses[:1], addresses[:1], 0},
+		"a stranger":     {addresses[:1], addresses[1:2], 30},
+	} {
+		var s Service
+		for _, addr := range c.served {
+			req := s.Begin("GET", "/search")
+			req.End(Outcome{Client: addr, Begun: time.Unix(0, 0)})
+		}
+		for n := range 30 {
+			req := s.Begin("GET", "/search")
+			req.End(Outcome{Result: requests.AppError, Client: c.failing[n%len(c.failing)], Begun: time.Unix(0, 0)})
+		}
+		if got := s.Take(api.ServiceKey{})[0].Isolated[requests.AppError]; got != c.isolated {
+			t.Errorf("%s: %d failures are isolated, want %d", name, got, c.isolated)
+		}
+	}
+}
