@@ -54,7 +54,7 @@ func JudgeRequests(
 		before, open := earlier[key]
 		var o onset
 		if before.regressed || !tooBroad(key, widespread, now) {
-			o = regression(v, app, widespread[key], before, now)
+			o = regression(v, app, widespread[key], all, before, now)
 		}
 		if !o.regressed && (open || !tooBroad(key, everything, now)) {
 			o.since = all.failingSince(now)
@@ -81,7 +81,8 @@ func tooBroad(whole routeKey, all map[routeKey]timeline, now time.Time) bool {
 }
 
 // regression returns the onset of a route that used to work and is failing now. For any other route, it is zero.
-func regression(v *state.View, app api.AppName, l timeline, known onset, now time.Time) onset {
+// l is its timeline without the isolated failures.
+func regression(v *state.View, app api.AppName, l, all timeline, known onset, now time.Time) onset {
 	failing, recent := l.failing(now)
 	if len(failing) == 0 {
 		return onset{}
@@ -91,7 +92,10 @@ func regression(v *state.View, app api.AppName, l timeline, known onset, now tim
 	if forgotten && known.regressed && recent.worseThan(known.baseline) {
 		return known
 	}
-	if !recent.worseThan(o.baseline) {
+	// On a quiet route, the usual errors are often isolated ones. A few of those count as usual, but not a bad client's.
+	usual := o.baseline
+	usual.byApp += min(FailuresMin, all.before(o.since).sum().failed()-l.before(o.since).sum().failed())
+	if !recent.worseThan(usual) {
 		return onset{}
 	}
 	// A release under which the route has worked is not named, however recent it is.

@@ -44,6 +44,7 @@ type audience struct {
 	noisiest client    // the winner of a majority vote among the failures
 	lead     int
 	failed   time.Time // the latest failure
+	previous client    // whose failure that was
 }
 
 func (a *audience) shared() bool { return len(a.clients) == clientsMin }
@@ -101,31 +102,28 @@ func (a *audience) isolated(r *route, c client, o Outcome) bool {
 	if o.Result != requests.AppError && o.Result != requests.RouterError && o.Result != requests.Unanswered {
 		return false
 	}
-	noisiest := a.voteNoisiest(c, o.Begun)
+	repeated := a.repeats(c, o.Begun)
 	if r.worked && a.served == c && (a.switched.IsZero() || o.Begun.Sub(a.switched) >= aloneAfter) {
 		return false // there are no other clients
 	}
 	// Scanners try paths that nobody else uses. Their failures must not add up under the name that such paths share.
 	unnamed := o.NoRoutes || r.shared == nil
-	return noisiest || unnamed && !r.worked || r.group && isTopLevel(r.pattern)
+	return repeated || unnamed && !r.worked || r.group && isTopLevel(r.pattern)
 }
 
-// voteNoisiest records a client's failure, and reports whether no other client has had as many recently. That
-// includes a first failure, or one client would count once on each router.
-func (a *audience) voteNoisiest(c client, now time.Time) bool {
-	if now.Sub(a.failed) > recentFailure {
-		a.noisiest = c
-		a.lead = 0
-	}
+// repeats records a client's failure, and reports whether it shows nothing new: the client also had the previous
+// failure, or has most of them. A first failure shows nothing either, or one client would count once on each router.
+func (a *audience) repeats(c client, now time.Time) bool {
+	repeated := c == a.previous || c == a.noisiest || now.Sub(a.failed) > recentFailure
+	a.previous = c
 	a.failed = now
 	switch {
 	case a.noisiest == c:
 		a.lead = min(a.lead+1, leadMax)
-		return true
 	case a.lead > 0:
 		a.lead--
 	default:
 		a.noisiest = c
 	}
-	return false
+	return repeated
 }

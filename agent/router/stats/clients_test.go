@@ -108,10 +108,11 @@ func TestOneClientsFailuresAreIsolated(t *testing.T) {
 		served, failing []string
 		isolated        uint64
 	}{
-		"one of several": {addresses, addresses[:1], 30},
-		"all of several": {addresses, addresses, 1},
-		"the only one":   {addresses[:1], addresses[:1], 0},
-		"a stranger":     {addresses[:1], addresses[1:2], 30},
+		"one of several":    {addresses, addresses[:1], 30},
+		"all of several":    {addresses, addresses, 1},
+		"the only one":      {addresses[:1], addresses[:1], 0},
+		"one after another": {addresses, append(slices.Repeat(addresses[:1], 15), slices.Repeat(addresses[1:2], 15)...), 29},
+		"a stranger":        {addresses[:1], addresses[1:2], 30},
 	} {
 		var s Service
 		for _, addr := range c.served {
