@@ -149,8 +149,8 @@ var Mutants = []Mutant{
 	{"spread does not heal", "server/spread.go", "} else if calm {", "} else if calm && nodes > 9 {", promises},
 
 	// Overload and failing requests.
-	{"slow answers count as harm", "agent/router/overload/harm.go", "case abandoned && wait >= giveUpMin && float64(wait)",
-		"case wait >= giveUpMin && float64(wait)", Finder{"./agent/router/overload", "TestAnAppThatCopesLosesNothing"}},
+	{"slow answers count as harm", "agent/router/overload/harm.go", "case abandoned && wait >= giveUpMin && k.",
+		"case wait >= giveUpMin && k.", Finder{"./agent/router/overload", "TestAnAppThatCopesLosesNothing"}},
 	{"shedding goes on although it does not help", "agent/router/overload/episode.go", "case e.cuts == cutsMax:",
 		"case false:", Finder{"./agent/router/overload", "TestSheddingEndsWhenItNoLongerHelps"}},
 	{"the limit does not recover from a cut", "agent/router/overload/episode.go", "l.setLimit(e.limit+1+e.limit/8, now)",

@@ -1,6 +1,7 @@
 package overload
 
 import (
+	"cmp"
 	"math"
 	"time"
 )
@@ -26,6 +27,8 @@ type kind struct {
 	used time.Duration
 	// logSum and count give the geometric mean of the waits, in which older requests count for less and less.
 	logSum, count float64
+	// best is the latency of the fastest answer, and recent the average of the last few.
+	best, recent time.Duration
 	// patience is how long the last client waited that gave up.
 	patience time.Duration
 	window   outcomes
@@ -56,13 +59,24 @@ func (k *kind) learn(wait time.Duration) {
 	k.count++
 }
 
-// record notes how a request has ended, and reports whether its client has given up. Clients of long polls leave all
-// the time, so a client counts only if it has waited much longer than is usual for the route.
+// unusual reports whether a client has waited too long for its leaving to be normal, as it is with long polls. On a
+// route that has been overloaded from the start, long waits are the usual ones. But there, the answers have become
+// slower until they were just too late.
+func (k *kind) unusual(wait time.Duration) bool {
+	overtaken := wait > 2*k.best && wait >= k.recent && k.recent > wait*4/5
+	return overtaken || float64(wait) > 2*math.Exp(k.logSum/k.count)
+}
+
+// record notes how a request has ended, and reports whether its client has given up.
 func (k *kind) record(wait time.Duration, abandoned bool) bool {
 	k.learn(wait)
 	k.window.ended++
+	if !abandoned {
+		k.best = min(cmp.Or(k.best, wait), wait)
+		k.recent += (wait - k.recent) / 6
+	}
 	switch {
-	case abandoned && wait >= giveUpMin && float64(wait) > 2*math.Exp(k.logSum/k.count):
+	case abandoned && wait >= giveUpMin && k.unusual(wait):
 		k.patience = wait
 		k.window.gaveUp++
 		k.window.waited += wait

@@ -253,3 +253,17 @@ func TestOneClientThatOverloadsTheAppIsLimitedAlone(t *testing.T) {
 		return ""
 	})
 }
+
+// Such a route has no usual latency yet. Behind several routers, each would see too few of these requests.
+func TestARouteIsOverloadedFromItsFirstRequest(t *testing.T) {
+	for _, load := range []float64{1.5, 2, 3} {
+		for seed := range need.Size[uint64](10, 100) {
+			w := newWorld(seed, 1)
+			w.traffic(page{name: "page", work: about(800 * ms)}, 5*load, 0, over)
+			w.run()
+			if got := w.tally("page", settled, over); float64(got.ok) < 0.9*5*(over-settled).Seconds() {
+				t.Errorf("load %v, seed %d: %s", load, seed, got)
+			}
+		}
+	}
+}

@@ -65,6 +65,9 @@ var days = []struct {
 	{"visitors leave their long polls", func(w *world) {
 		p := poll(w.seconds(5, 300))
 		p.patience = exponential(w.seconds(3, 60))
+		if w.IntN(2) == 0 { // the client has a timeout of its own
+			p.patience = about(w.seconds(5, 20))
+		}
 		w.traffic(p, w.between(2, 40), 0, dayLength)
 	}},
 	{"some visitors are impatient", func(w *world) {
