@@ -28,6 +28,31 @@ type Server struct {
 	Voter   bool      `json:"voter,omitempty"`
 	Status  string    `json:"status"` // alive, silent
 	Contact time.Time `json:"contact,omitzero"`
+	// Lacks counts the files that the rack needs and this server does not have. It is nil if the server has not said.
+	Lacks *FileCounts `json:"lacks,omitzero" since:"15"`
+}
+
+// FileCounts counts the files that servers store. One backup can consist of many files.
+type FileCounts struct {
+	Images  int `json:"images,omitzero" since:"15"`
+	Sources int `json:"sources,omitzero" since:"15"`
+	Backups int `json:"backups,omitzero" since:"15"`
+}
+
+// String returns a phrase such as "2 images, 1 backup file".
+func (c FileCounts) String() string {
+	var parts []string
+	for _, kind := range []struct {
+		count int
+		noun  string
+	}{{c.Images, "image"}, {c.Sources, "source"}, {c.Backups, "backup file"}} {
+		if kind.count == 1 {
+			parts = append(parts, "1 "+kind.noun)
+		} else if kind.count > 1 {
+			parts = append(parts, fmt.Sprintf("%d %ss", kind.count, kind.noun))
+		}
+	}
+	return strings.Join(parts, ", ")
 }
 
 // Called returns the name of the server, or its ID if it has no name.

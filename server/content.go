@@ -168,6 +168,7 @@ func (s *Server) routePeers(mux *http.ServeMux) {
 	mux.Handle(objects.PeerPath, s.sources.Handler(s.fromServer))
 	mux.Handle(vault.PeerPath, s.vault.Handler(s.fromServer))
 	mux.Handle("POST "+peerDiskPath, peerHandler(s.answerDisk, s.fromServer))
+	mux.Handle("POST "+peerFilesPath, peerHandler(s.answerFiles, s.fromServer))
 	mux.Handle("POST "+peerLogsPath, peerHandler(s.cfg.Lines, s.fromServer))
 	mux.Handle("POST "+peerMetricsPath, peerHandler(answerMetrics(s.history), s.fromServer))
 }

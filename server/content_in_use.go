@@ -11,7 +11,7 @@ import (
 // sourcesInUse returns the digests of the objects that are needed: backups, the sources of unfinished builds, and the
 // source of each app's newest build, which clients do not upload again if it has not changed.
 func sourcesInUse(v *state.View) map[string]bool {
-	keep := map[string]bool{}
+	keep := dumpsInUse(v)
 	for b := range v.BuildsOpen() {
 		keep[b.Source] = true
 	}
@@ -26,6 +26,12 @@ func sourcesInUse(v *state.View) map[string]bool {
 			}
 		}
 	}
+	return keep
+}
+
+// dumpsInUse returns the digests of the database backups that the servers keep.
+func dumpsInUse(v *state.View) map[string]bool {
+	keep := map[string]bool{}
 	for b := range v.AllBackups() {
 		if !b.OnlyInBucket() {
 			keep[b.Digest] = true

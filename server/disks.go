@@ -39,19 +39,7 @@ func (s *Server) volumes() volumes.Config {
 
 // askServerDisk sends a request to answerDisk on another server.
 func (s *Server) askServerDisk(ctx context.Context, to *api.Server, r disks.Request) (disks.Reply, error) {
-	stream, err := askPeer(ctx, s.asking, to.Registry, &pb.Open{Kind: peerDiskKind, Query: pb.Marshal(r)})
-	if err != nil {
-		return disks.Reply{}, err
-	}
-	f, err := stream.Recv()
-	if err != nil {
-		return disks.Reply{}, err
-	}
-	_, _ = stream.Recv() // reading the end lets the connection be used again
-	if f.GetFailure() != nil {
-		return disks.Reply{}, f.GetFailure().Err()
-	}
-	return pb.Unmarshal[disks.Reply](f.GetAnswer())
+	return askServer[disks.Reply](ctx, s.asking, to, &pb.Open{Kind: peerDiskKind, Query: pb.Marshal(r)})
 }
 
 // answerDisk answers a request of the leader about this server's disk.

@@ -5,13 +5,14 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"slices"
+	"maps"
 	"time"
 
 	"slipway/api"
 	"slipway/raftstore"
 	"slipway/raftstore/state"
 	"slipway/server/peers/gossip"
+	"slipway/server/steps/members"
 	"slipway/server/term"
 )
 
@@ -20,10 +21,6 @@ const (
 	membersEvery = time.Second
 	// promoteAfter is how long a server must have answered before it gets a vote.
 	promoteAfter = 2 * time.Second
-	// removeAfter is how long a voter must have been silent before it is removed. votersFloor is how many voters must
-	// still answer for that.
-	removeAfter = 10 * time.Minute
-	votersFloor = 3
 )
 
 // gossipMeta is what a server tells the others about itself.
@@ -44,40 +41,16 @@ type serverHealth struct {
 	panicked        int64 // see gossipMeta
 }
 
-// memberChange is one change of the membership.
-type memberChange struct {
-	kind   string // "promote", "remove"
-	member raftstore.Member
-}
-
-// decideMember chooses the next change of the membership, one at a time. A server that answers and is up to date gets
-// a vote. A voter that has been silent for long is removed, if enough voters still answer. It is a pure function.
-func decideMember(
-	members []raftstore.Peer, seen map[string]serverHealth, self string, now, leader time.Time,
-) (memberChange, bool) {
-	answers := func(id string) bool { return id == self || now.Sub(seen[id].last) < 3*membersEvery }
-	alive := 0
-	for _, m := range members {
-		if m.Voter && answers(m.ID) {
-			alive++
-		}
-	}
-	for _, m := range members {
+// promotable returns a server without a vote that answers and is up to date. It is a pure function.
+func promotable(peers []raftstore.Peer, seen map[string]serverHealth, now time.Time) (raftstore.Member, bool) {
+	for _, m := range peers {
 		s := seen[m.ID]
-		if !m.Voter && answers(m.ID) && now.Sub(s.first) >= promoteAfter && s.applied >= s.target {
-			return memberChange{"promote", m.Member}, true
+		answers := now.Sub(s.last) < 3*membersEvery
+		if !m.Voter && answers && now.Sub(s.first) >= promoteAfter && s.applied >= s.target {
+			return m.Member, true
 		}
 	}
-	for _, m := range members {
-		gone := leader // this leader has seen nobody before it was elected
-		if s, ok := seen[m.ID]; ok && s.last.After(gone) {
-			gone = s.last
-		}
-		if !answers(m.ID) && now.Sub(gone) >= removeAfter && alive >= votersFloor {
-			return memberChange{"remove", m.Member}, true
-		}
-	}
-	return memberChange{}, false
+	return raftstore.Member{}, false
 }
 
 // updateHealth records which servers answer now.
@@ -104,7 +77,6 @@ func (s *Server) keepMembers(ctx context.Context) error {
 	}
 	tick := time.NewTicker(membersEvery)
 	defer tick.Stop()
-	leader, self := time.Now(), s.identity.Name().ID
 	for {
 		select {
 		case <-ctx.Done():
@@ -112,13 +84,7 @@ func (s *Server) keepMembers(ctx context.Context) error {
 		case <-tick.C:
 		}
 		now := time.Now()
-		s.seenMu.Lock()
-		updateHealth(s.seen, s.gossip.Members(), s.store.Committed(), now)
-		seen := make(map[string]serverHealth, len(s.seen))
-		for id, sight := range s.seen {
-			seen[id] = sight
-		}
-		s.seenMu.Unlock()
+		seen := s.observeServers(now)
 		members, err := s.store.Members()
 		if err != nil {
 			return err
@@ -126,14 +92,25 @@ func (s *Server) keepMembers(ctx context.Context) error {
 		if err := s.record(ctx, members, seen); err != nil {
 			return err
 		}
-		m, ok := decideMember(members, seen, self, now, leader)
+		m, ok := promotable(members, seen, now)
 		if !ok {
 			continue
 		}
-		if err := s.change(ctx, m); err != nil {
-			s.cfg.Log.Warn("servers not changed", "change", m.kind, "server", m.member.ID, "err", err)
+		s.cfg.Log.Info("server gets a vote", "server", m.ID, "addr", m.Addr)
+		if err := s.store.Promote(m); err != nil {
+			s.cfg.Log.Warn("server got no vote", "server", m.ID, "err", err)
 		}
 	}
+}
+
+// observeServers records which servers answer now, and returns a copy of what is known about them.
+func (s *Server) observeServers(now time.Time) map[string]serverHealth {
+	s.seenMu.Lock()
+	defer s.seenMu.Unlock()
+	if s.gossip != nil {
+		updateHealth(s.seen, s.gossip.Members(), s.store.Committed(), now)
+	}
+	return maps.Clone(s.seen)
 }
 
 // record stores what servers tell about themselves, if it has changed.
@@ -166,33 +143,27 @@ func (s *Server) record(ctx context.Context, members []raftstore.Peer, seen map[
 	return nil
 }
 
-// change carries out one change of the membership.
-func (s *Server) change(ctx context.Context, m memberChange) error {
-	s.cfg.Log.Info("servers change", "change", m.kind, "server", m.member.ID, "addr", m.member.Addr)
-	if m.kind == "promote" {
-		return s.store.Promote(m.member)
-	}
-	return s.RemoveServer(ctx, m.member.ID, s.entry(nil))
-}
-
 // RemoveServer removes a server for good: it has to join again. as has the actor and the reason.
-func (s *Server) RemoveServer(ctx context.Context, id string, as state.Entry) error {
-	members, err := s.store.Members()
+func (s *Server) RemoveServer(ctx context.Context, id string, force bool, as state.Entry) error {
+	s.removing.Lock() // two removals that are each safe may not be safe together
+	defer s.removing.Unlock()
+	s.observeServers(time.Now()) // a new leader has not done that yet
+	servers, err := s.Servers()
 	if err != nil {
 		return err
 	}
-	voters := 0
-	for _, m := range members {
-		if m.Voter && m.ID != id {
-			voters++
-		}
+	rack := members.Rack{Servers: servers}
+	if !force {
+		rack.Lacks = s.askLacks(ctx, servers, removeFilesMax)
 	}
-	switch {
-	case !slices.ContainsFunc(members, func(m raftstore.Peer) bool { return m.ID == id }):
-		return api.Errorf(api.CodeNotFound, "server %q is no member of the rack; see: slipway rack servers", id)
-	case voters == 0:
-		return api.Errorf(api.CodeConflict, "server %s is the only one with a vote: without it the rack could decide nothing",
-			id)
+	if err := rack.MayLeave(id, force); err != nil {
+		return err
+	}
+	if id == s.identity.Name().ID { // it could not record its own removal
+		if err := s.store.Resign(); err != nil {
+			return err
+		}
+		return api.Errorf(api.CodeNotLeader, "the server has handed over its leadership, so that it can be removed")
 	}
 	if err := s.store.Remove(id); err != nil {
 		return err

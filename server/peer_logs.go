@@ -47,6 +47,23 @@ func answerMetrics(h *history.Store) PeerAnswer {
 	}
 }
 
+// askServer asks another server a question that has one answer.
+func askServer[A any](ctx context.Context, client *http.Client, to *api.Server, open *pb.Open) (answer A, err error) {
+	stream, err := askPeer(ctx, client, to.Registry, open)
+	if err != nil {
+		return answer, err
+	}
+	f, err := stream.Recv()
+	if err != nil {
+		return answer, err
+	}
+	_, _ = stream.Recv() // reading the end lets the connection be used again
+	if f.GetFailure() != nil {
+		return answer, f.GetFailure().Err()
+	}
+	return pb.Unmarshal[A](f.GetAnswer())
+}
+
 // peerHandler answers the servers that allowed lets in. Without an answer, it says that there are no lines.
 func peerHandler(answer PeerAnswer, allowed func(*http.Request) error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -106,6 +123,8 @@ func askPeer(ctx context.Context, client *http.Client, addr string, open *pb.Ope
 		path = peerMetricsPath
 	case peerDiskKind:
 		path = peerDiskPath
+	case peerFilesKind:
+		path = peerFilesPath
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+addr+path, bytes.NewReader(body))
 	if err != nil {

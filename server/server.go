@@ -175,6 +175,8 @@ type Server struct {
 
 	seenMu sync.Mutex
 	seen   map[string]serverHealth // servers, by ID
+	// removing is held while a server is being removed.
+	removing sync.Mutex
 
 	dispatch *dispatch.Server
 	answers  canaryAnswers

@@ -19,6 +19,11 @@ func (c *Client) RemoveServer(ctx context.Context, server string) error {
 	return done(c.rpc.RemoveServer(ctx, &pb.ServerRequest{Server: server, RequestId: requestID()}))
 }
 
+// ForceRemoveServer is RemoveServer even if the rack loses its majority, or the last copy of a file.
+func (c *Client) ForceRemoveServer(ctx context.Context, server string) error {
+	return done(c.rpc.RemoveServer(ctx, &pb.ServerRequest{Server: server, RequestId: requestID(), Force: true}))
+}
+
 // RotateJoinToken replaces the token with which machines of a role, "server" or "agent", join. It returns the new
 // token, which cannot be shown again.
 func (c *Client) RotateJoinToken(ctx context.Context, role string) (string, error) {

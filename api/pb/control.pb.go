@@ -5839,9 +5839,11 @@ func (x *FinishUpgradeRequest) GetRequestId() string {
 }
 
 type ServerRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Server        string                 `protobuf:"bytes,1,opt,name=server,proto3" json:"server,omitempty"` // ID or name
-	RequestId     string                 `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Server    string                 `protobuf:"bytes,1,opt,name=server,proto3" json:"server,omitempty"` // ID or name
+	RequestId string                 `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// force removes the server even if the rack loses its majority, or the last copy of a file.
+	Force         bool `protobuf:"varint,3,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5888,6 +5890,13 @@ func (x *ServerRequest) GetRequestId() string {
 		return x.RequestId
 	}
 	return ""
+}
+
+func (x *ServerRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
 }
 
 type ListAuthoritiesRequest struct {
@@ -10046,11 +10055,12 @@ const file_control_proto_rawDesc = "" +
 	"\x12PlanUpgradeRequest\"5\n" +
 	"\x14FinishUpgradeRequest\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x01 \x01(\tR\trequestId\"F\n" +
+	"request_id\x18\x01 \x01(\tR\trequestId\"\\\n" +
 	"\rServerRequest\x12\x16\n" +
 	"\x06server\x18\x01 \x01(\tR\x06server\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x02 \x01(\tR\trequestId\"\x18\n" +
+	"request_id\x18\x02 \x01(\tR\trequestId\x12\x14\n" +
+	"\x05force\x18\x03 \x01(\bR\x05force\"\x18\n" +
 	"\x16ListAuthoritiesRequest\"M\n" +
 	"\x16RotateAuthorityRequest\x12\x14\n" +
 	"\x05leave\x18\x01 \x03(\tR\x05leave\x12\x1d\n" +

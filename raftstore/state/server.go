@@ -31,6 +31,7 @@ func (cmd PutServer) apply(c *change) *api.Error {
 		return err
 	}
 	s.Leader, s.Voter, s.Status, s.Contact = false, false, "", time.Time{}
+	s.Lacks = nil
 	old, known := c.Server(s.ID)
 	s.Joined = c.at
 	if known {

@@ -20,6 +20,9 @@ func (s *Server) ListServers(ctx context.Context, _ *pb.ListServersRequest) ([]a
 		return nil, err
 	}
 	servers, err := s.servers()
+	if len(servers) > 0 {
+		s.cfg.Members.ServerFiles(ctx, servers)
+	}
 	return servers, err
 }
 
@@ -54,7 +57,7 @@ func (s *Server) RemoveServer(ctx context.Context, r *pb.ServerRequest) error {
 		return api.Errorf(api.CodeConflict, "%d servers are called %q; use the ID: %s", len(found),
 			r.GetServer(), strings.Join(found, ", "))
 	}
-	return s.cfg.Members.RemoveServer(ctx, found[0],
+	return s.cfg.Members.RemoveServer(ctx, found[0], r.GetForce(),
 		state.Entry{Request: req.commandID("server"), At: s.cfg.Now(), Actor: req.actor, Reason: req.reason})
 }
 

@@ -56,7 +56,8 @@ func (s CLI) serversCommand() *cobra.Command {
 		Use: "servers", Short: "List the rack's servers",
 		Example: "  slipway rack servers\n  slipway rack servers remove s2",
 		Long: "List the rack's servers: the machines that store its state and decide what runs\n" +
-			"where. The rack needs more than half of the voting servers to be reachable.",
+			"where. The rack needs more than half of the voting servers to be reachable.\n\n" +
+			"FILES says whether a server has all images, sources and backups.",
 		Run: func(ctx context.Context, _ []string) error {
 			rack, err := s.Connect(ctx)
 			if err != nil {
@@ -69,27 +70,47 @@ func (s CLI) serversCommand() *cobra.Command {
 			return s.Print(servers, func() error {
 				var rows [][]string
 				for _, one := range servers {
-					rows = append(rows,
-						[]string{one.ID, one.Name, one.Status, serverRole(one), one.Addr, one.Version, s.Ago(one.Joined)})
+					rows = append(rows, []string{one.ID, one.Name, one.Status, serverRole(one), one.Addr, one.Version,
+						s.Ago(one.Joined), serverFiles(one)})
 				}
-				return s.Table([]string{"ID", "NAME", "STATUS", "ROLE", "ADDRESS", "VERSION", "JOINED"}, rows)
+				return s.Table([]string{"ID", "NAME", "STATUS", "ROLE", "ADDRESS", "VERSION", "JOINED", "FILES"}, rows)
 			})
 		},
 	})
-	c.AddCommand(s.NewCommand(shell.Command{
+	c.AddCommand(s.removeServerCommand())
+	return c
+}
+
+// serverFiles says whether a server has all files.
+func serverFiles(one api.Server) string {
+	switch {
+	case one.Lacks == nil:
+		return "unknown"
+	case *one.Lacks == api.FileCounts{}:
+		return "complete"
+	}
+	return "lacks " + one.Lacks.String()
+}
+
+func (s CLI) removeServerCommand() *cobra.Command {
+	var force bool
+	c := s.NewCommand(shell.Command{
 		Use: "remove SERVER", Short: "Remove a server permanently", Args: shell.Between(1, 1),
 		Loss:    shell.Loses("Server %s is removed for good. It can join again only with an empty data directory."),
 		Example: "  slipway rack servers remove s2 --reason \"disk is broken\"",
 		Long: "Permanently remove a server, by its ID or name. Before the machine can rejoin,\n" +
 			"you must empty its data directory.\n\n" +
-			"The rack automatically removes a server that has been unreachable for ten\n" +
-			"minutes, as long as at least three voting servers remain.",
+			"The rack refuses if the remaining servers would have no majority, or if they\n" +
+			"lack an image, a source or a backup that this server may have.",
 		Run: func(ctx context.Context, args []string) error {
 			rack, err := s.Connect(ctx)
 			if err != nil {
 				return err
 			}
 			err = s.Step("Removing server "+shell.OneLine(args[0]), func() (string, error) {
+				if force {
+					return "", rack.ForceRemoveServer(ctx, args[0])
+				}
 				return "", rack.RemoveServer(ctx, args[0])
 			})
 			if err != nil {
@@ -97,7 +118,8 @@ func (s CLI) serversCommand() *cobra.Command {
 			}
 			return s.Print(map[string]string{"server": args[0]}, func() error { return nil })
 		},
-	}))
+	})
+	c.Flags().BoolVar(&force, "force", false, "remove it even if the rack loses its majority or the last copy of a file")
 	return c
 }
 

@@ -87,6 +87,14 @@ func (r *Registry) nudge(ctx context.Context) {
 	})
 }
 
+// MissingTags returns the names of the tags that one server lacks, or has in an older version than the others.
+func MissingTags(here, others []SharedTag) (names []string) {
+	for _, t := range newerTags(here, others) {
+		names = append(names, t.Repository+":"+t.Tag)
+	}
+	return names
+}
+
 // syncTags reads the tags of the peers once, and copies the newer ones.
 func (r *Registry) syncTags(ctx context.Context) error {
 	if !r.peers.Any() {

@@ -107,6 +107,17 @@ func (s *Store) repair(ctx context.Context) error {
 	return fetches.Wait()
 }
 
+// Missing returns the names of the files that the rack has stored and this server lacks.
+func (s *Store) Missing(ctx context.Context) (names []string, err error) {
+	if err := s.catchUp(ctx); err != nil {
+		return nil, err
+	}
+	for _, e := range s.entries(func(e entry) bool { return !e.held && !e.Removed && !e.Evicted }) {
+		names = append(names, e.Name)
+	}
+	return names, nil
+}
+
 // FetchAll fetches all files that this server lacks. It returns the sorted names of those that have no whole copy.
 func (s *Store) FetchAll(ctx context.Context) (lost []string, err error) {
 	fetches, ctx := errgroup.WithContext(ctx)
