@@ -280,6 +280,7 @@ func (c *chrooted) Inspect(context.Context, api.ProcessID) (runtime.Container, e
 
 func TestCopiesReachTheRootOfTheProcess(t *testing.T) {
 	need.Root(t)
+	need.Program(t, "busybox")
 	dir := t.TempDir()
 	busybox, err := os.ReadFile("/bin/busybox")
 	must(t, err)
