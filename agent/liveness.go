@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"time"
 
 	"slipway/api"
@@ -69,7 +68,7 @@ func (t turn) answered(now time.Time) turn {
 func (f *loopState) awaitTurn() time.Time {
 	stop, ask, wake := f.turn.next(f.want, f.local, f.now())
 	if stop {
-		f.local.StopReason = cmp.Or(f.local.StopReason, f.turn.reason)
+		f.local.stopFor(api.StopLiveness, f.turn.reason)
 	}
 	if ask {
 		f.askLeader()

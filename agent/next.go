@@ -79,7 +79,8 @@ type Local struct {
 	Fatal    bool      `json:"fatal,omitempty"`
 	// StopReason is the reason why the process must end although the servers want it, such as a failed liveness check
 	// or a time limit; "" for none.
-	StopReason string `json:"condemned,omitempty"`
+	StopReason string        `json:"condemned,omitempty"`
+	StopCause  api.StopCause `json:"stop_cause,omitzero"`
 	// Clean: container and network are gone.
 	Clean bool `json:"clean,omitempty"`
 	// Unwanted: the newest assignment set no longer contains the process.
@@ -103,6 +104,13 @@ type Local struct {
 	Restarting  bool      `json:"restarting,omitempty"`
 	RestartedAt time.Time `json:"-"`
 	Streak      int       `json:"-"`
+}
+
+// stopFor records that the process must end although the servers want it. The first reason counts.
+func (l *Local) stopFor(cause api.StopCause, reason string) {
+	if l.StopReason == "" && reason != "" {
+		l.StopCause, l.StopReason = cause, reason
+	}
 }
 
 // Exit describes how a main process ended.
@@ -221,12 +229,12 @@ func exited(want *api.Assignment, l Local) Local {
 	switch {
 	case l.Exit.NodeOOM && l.TermAt.IsZero():
 		s.State = api.StateFailed // so a task is interrupted, and keeps its try
-		s.Message = "killed because " + nodeRanOut
+		s.StopCause, s.Message = api.StopMemory, "killed because "+nodeRanOut
 	case l.Exit.OOM:
 		s.Message = fmt.Sprintf("killed for memory: the limit is %s, it used up to %s; raise %s",
 			memoryLimit(want), s.PeakMemory, memoryKey(want))
 	case l.StopReason != "":
-		s.Message = l.StopReason
+		s.StopCause, s.Message = l.StopCause, l.StopReason
 	case l.Exit.Lost:
 		s.State, s.Message = api.StateFailed, "the container disappeared from the engine; its exit code is unknown"
 	case !l.KillAt.IsZero():
@@ -260,7 +268,7 @@ func stopping(want *api.Assignment, l Local, now time.Time) (Action, Local, time
 		l.Status.State, l.Status.Finished = api.StateFailed, now
 		l.Status.Message = "stopped before it started"
 		if l.StopReason != "" {
-			l.Status.Message = l.StopReason
+			l.Status.StopCause, l.Status.Message = l.StopCause, l.StopReason
 		}
 		return ActNone, l, now
 	}

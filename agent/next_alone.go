@@ -107,7 +107,7 @@ func Restarted(l Local, now time.Time) Local {
 		Revived: l.Revived || l.Rebooted, Restarting: true, RestartedAt: now,
 	}
 	if l.Evicted {
-		next.Evicted, next.StopReason = true, l.StopReason
+		next.Evicted, next.StopCause, next.StopReason = true, l.StopCause, l.StopReason
 	}
 	if now.Sub(l.RestartedAt) < steadyAfter {
 		next.Streak = l.Streak + 1

@@ -40,7 +40,7 @@ func lapsing(want *api.Assignment, l Local, now time.Time) (act Action, next Loc
 	} else {
 		act, next, wake = stopping(want, l, now)
 	}
-	next.Status.Message = leaseExpired
+	next.Status.StopCause, next.Status.Message = api.StopLease, leaseExpired
 	next.Status.NodeFault = next.Status.State.Ended()
 	return act, next, wake
 }

@@ -142,7 +142,7 @@ func (a *Agent) Assignments() []api.Assignment {
 	return out
 }
 
-// StopProcess ends a process that the servers still want, for a reason that only the node knows.
+// StopProcess ends a process that the servers still want, because it fills the disk.
 func (a *Agent) StopProcess(id api.ProcessID, reason string) {
 	a.mu.Lock()
 	s := a.supervisors[id]

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"reflect"
@@ -207,7 +206,8 @@ func (f *loopState) await(ctx context.Context, wake <-chan time.Time) {
 			f.local = f.recordExit(f.local, e)
 		}
 	case reason := <-f.stopReasons:
-		f.local.Evicted, f.local.StopReason = true, cmp.Or(f.local.StopReason, reason)
+		f.local.Evicted = true
+		f.local.stopFor(api.StopDisk, reason)
 	case addr := <-f.addresses:
 		f.announce(addr)
 	case kill := <-f.kills:
@@ -336,8 +336,8 @@ func (f *loopState) setAssignment(w assignmentUpdate) {
 
 // expire ends a run that has reached its time limit.
 func (f *loopState) expire() {
-	if at := limit(f.want, f.local); !at.IsZero() && !f.now().Before(at) && f.local.StopReason == "" {
-		f.local.StopReason = "reached its time limit of " + f.want.Run.Timeout.String()
+	if at := limit(f.want, f.local); !at.IsZero() && !f.now().Before(at) {
+		f.local.stopFor(api.StopTimeLimit, "reached its time limit of "+f.want.Run.Timeout.String())
 	}
 }
 

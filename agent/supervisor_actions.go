@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -114,9 +113,7 @@ func (s *supervisor) recordResult(a *api.Assignment, l Local, r actionResult) Lo
 		l.Task, l.Status.Started = true, now
 	case ActPostStart:
 		l.PostStart, l.Status.Started = true, now // health checks count from here
-		if l.StopReason == "" {
-			l.StopReason = r.why
-		}
+		l.stopFor(api.StopStartup, r.why)
 	case ActClean:
 		l.Clean = true
 	}
@@ -167,7 +164,7 @@ func (f *loopState) recordHealth(ctx context.Context, found HealthStatus) {
 	if found.Health == api.HealthHealthy && l.Status.Healthy.IsZero() {
 		l.Status.Healthy = f.now()
 	}
-	l.StopReason = cmp.Or(l.StopReason, found.StopReason)
+	l.stopFor(found.stopCause(), found.StopReason)
 	l.Status.Message = l.Status.Killed()
 	if p := found.Probe; p != nil && found.Health != api.HealthHealthy {
 		l.Status.Message = strings.TrimPrefix(l.Status.Message+"; "+p.Kind+" check fails: "+p.Target+": "+p.Error, "; ")
@@ -177,13 +174,24 @@ func (f *loopState) recordHealth(ctx context.Context, found HealthStatus) {
 	}
 }
 
+// stopCause returns the cause that goes with the StopReason.
+func (h HealthStatus) stopCause() api.StopCause {
+	switch {
+	case h.Probe == nil: // nobody has attached to a one-off
+		return api.StopTimeLimit
+	case h.Probe.Kind == api.ProbeLiveness:
+		return api.StopLiveness
+	}
+	return api.StopStartup
+}
+
 // recordInit records the exit of the init container. If it failed, its exit becomes that of the process.
 func recordInit(l Local, r actionResult) Local {
 	if r.why == "" {
 		l.Prepared = true
 		return l
 	}
-	l.Exit, l.StopReason = &r.exit, r.why
+	l.Exit, l.StopCause, l.StopReason = &r.exit, api.StopStartup, r.why
 	l.Status.PeakMemory = max(l.Status.PeakMemory, r.exit.PeakMemory)
 	return l
 }

@@ -64,6 +64,7 @@ type Assign struct {
 // Stop takes one process out of service.
 type Stop struct {
 	Process ProcessID `json:"process"`
+	Cause   StopCause `json:"cause,omitzero" since:"15"`
 	Reason  string    `json:"reason"`
 }
 

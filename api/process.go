@@ -269,6 +269,8 @@ type ProcessStatus struct {
 	NodeFault bool `json:"node_fault,omitzero" since:"14"`
 	// Restarts counts how often the node has restarted it in place, while no server answered.
 	Restarts uint8 `json:"restarts,omitzero" since:"14"`
+	// StopCause says why it was stopped. The servers set it when they stop a process, and its node when that does.
+	StopCause StopCause `json:"stop_cause,omitzero" since:"15"`
 	// OOM means that the kernel killed the process because of its memory limit. PeakMemory is the most memory it used.
 	OOM        bool  `json:"oom,omitempty"`
 	PeakMemory Bytes `json:"peak_memory,omitempty"`

@@ -46,7 +46,7 @@ func (s *Store) encode(entries []state.Entry) ([]byte, error) {
 		if format <= v.Format() {
 			continue
 		}
-		if !codec.Reported(e.Command) || d.Kinds[e.Command.Type()].Since > v.Format() {
+		if !codec.Reported(e.Command) && !codec.Stops(e.Command) || d.Kinds[e.Command.Type()].Since > v.Format() {
 			return nil, tooNew(v, what, format)
 		}
 		low, err := codec.Lowered(e.Command, v.Format())

@@ -295,6 +295,17 @@ func (d *diff) surplus(s State, spec *api.ServiceSpec, running []*api.Process, c
 	return stop
 }
 
+// surplusCause returns why a release has more copies than are wanted.
+func (d *diff) surplusCause(spec *api.ServiceSpec, w api.Want, p *api.Process) api.StopCause {
+	switch {
+	case p.Created.Before(d.svc.RestartAt):
+		return api.StopRestart
+	case len(d.svc.Want) > 1, !spec.Agent && w.Count < d.svc.Scaled(spec.Scale).Count:
+		return api.StopDeployment
+	}
+	return api.StopScale
+}
+
 // worth ranks copies by how much their loss would matter.
 func (d *diff) worth(spec *api.ServiceSpec, p *api.Process) int {
 	stale := p.Created.Before(d.svc.RestartAt)

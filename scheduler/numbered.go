@@ -14,7 +14,7 @@ func (r *run) numbered(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reas
 	running := d.running(w.Release)
 	slices.SortFunc(running, func(a, b *api.Process) int { return cmp.Compare(b.Slot, a.Slot) })
 	for _, p := range running[:max(0, len(running)-w.Count)] {
-		r.stop(p, tooMany(w.Count, w.Release, len(running)))
+		r.stop(p, d.surplusCause(spec, w, p), tooMany(w.Count, w.Release, len(running)))
 	}
 	missing := w.Count - len(running)
 	if missing <= 0 {

@@ -105,9 +105,9 @@ func (r *run) stopExtra(d *diff, spec *api.ServiceSpec, running []*api.Process, 
 		second := has[p.Node]
 		switch {
 		case !ok || !spec.Suits(n):
-			r.stop(p, "its node does not match the service any more")
+			r.stop(p, api.StopPlacement, "its node does not match the service any more")
 		case second:
-			r.stop(p, "its node has a copy already")
+			r.stop(p, api.StopPlacement, "its node has a copy already")
 		default:
 			has[p.Node] = true
 			kept = append(kept, p)
@@ -115,7 +115,7 @@ func (r *run) stopExtra(d *diff, spec *api.ServiceSpec, running []*api.Process, 
 	}
 	surplus := d.surplus(r.state, spec, kept, w.Count)
 	for _, p := range surplus {
-		r.stop(p, tooMany(w.Count, w.Release, len(kept)))
+		r.stop(p, d.surplusCause(spec, w, p), tooMany(w.Count, w.Release, len(kept)))
 	}
 	return slices.DeleteFunc(kept, func(p *api.Process) bool { return slices.Contains(surplus, p) })
 }

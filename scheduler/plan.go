@@ -29,9 +29,9 @@ func (d *draft) place(key api.ServiceKey, release api.ReleaseID, ask api.Amount,
 	d.moved++
 }
 
-func (d *draft) stop(p *api.Process, reason string) {
+func (d *draft) stop(p *api.Process, cause api.StopCause, reason string) {
 	d.moved++
-	d.plan.Stop = append(d.plan.Stop, api.Stop{Process: p.ID, Reason: reason})
+	d.plan.Stop = append(d.plan.Stop, api.Stop{Process: p.ID, Cause: cause, Reason: reason})
 }
 
 // wakeAt requests that Schedule be called again at a time, or earlier.

@@ -70,7 +70,7 @@ func (r *run) makeRoom(nodes *search, missing int, waiting *reasons) int {
 		}
 		e := ways[best]
 		for _, v := range e.victims {
-			r.stop(v, fmt.Sprintf("makes room for %s (priority %d)", nodes.q.key, mine))
+			r.stop(v, api.StopEviction, fmt.Sprintf("makes room for %s (priority %d)", nodes.q.key, mine))
 			r.victims[v.ID] = true
 		}
 		r.promise(nodes, e.node, waiting)

@@ -147,11 +147,14 @@ func priorityOf(s State, svc *api.Service) int {
 func (r *run) service(svc *api.Service) {
 	d := compare(r.state, svc, r.victims)
 	for _, p := range d.unwanted() {
-		reason := fmt.Sprintf("release %s is not wanted any more", p.Release)
+		cause, reason := api.StopDeployment, fmt.Sprintf("release %s is not wanted any more", p.Release)
 		if p.Created.Before(svc.RestartAt) {
-			reason = "the service was restarted"
+			cause, reason = api.StopRestart, "the service was restarted"
 		}
-		r.stop(p, reason)
+		if spec, ok := r.state.Spec(p.Release, p.Service); ok && !spec.Agent && svc.Scaled(spec.Scale).Count == 0 {
+			cause = api.StopScale
+		}
+		r.stop(p, cause, reason)
 	}
 	waiting := newReasons(api.Amount{})
 	for _, w := range d.repairsFirst() {
@@ -182,7 +185,7 @@ func (r *run) service(svc *api.Service) {
 func (r *run) counted(d *diff, spec *api.ServiceSpec, w api.Want, waiting *reasons) {
 	running := d.running(w.Release)
 	for _, p := range d.surplus(r.state, spec, running, w.Count) {
-		r.stop(p, tooMany(w.Count, w.Release, len(running)))
+		r.stop(p, d.surplusCause(spec, w, p), tooMany(w.Count, w.Release, len(running)))
 	}
 	missing := w.Count - len(running)
 	if missing <= 0 {

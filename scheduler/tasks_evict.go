@@ -71,7 +71,7 @@ func (r *run) arrive(a api.Arrival) {
 		return
 	}
 	for _, p := range greedy(i, tasks, priority, fits).victims {
-		r.stop(p, "makes room for "+a.Key.String())
+		r.stop(p, api.StopEviction, "makes room for "+a.Key.String())
 		r.victims[p.ID] = true
 	}
 	r.cluster.take(i, &shape{ask: a.Ask, addresses: 1}, nil)

@@ -23,6 +23,7 @@ import (
 	"slipway/server/steps/reap"
 	"slipway/server/steps/rollout"
 	"slipway/server/steps/rotation"
+	"slipway/server/steps/stops"
 	"slipway/server/steps/timers"
 	"slipway/server/steps/turns"
 	"slipway/server/steps/updates"
@@ -307,13 +308,14 @@ func (d *Decider) moveCanaries(v *state.View, _ state.Changes, in steps.Input) (
 func (d *Decider) decide(
 	v *state.View, ch state.Changes, in steps.Input, taken func(),
 ) (entries []state.Entry, wake time.Time) {
+	gate := stops.NewGate(v, in)
 	for _, run := range d.allSteps() {
 		cmds, at := run(v, ch, in)
 		wake = steps.Sooner(wake, at)
-		entries = append(entries, steps.Entries(cmds, in.Now)...)
+		entries = append(entries, steps.Entries(gate.Grant(cmds), in.Now)...)
 		taken()
 	}
-	return entries, wake
+	return entries, steps.Sooner(wake, gate.Wake)
 }
 
 // logRejected logs commands, and parts of them, that were rejected when they were applied.

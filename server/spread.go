@@ -58,7 +58,7 @@ func (d *Decider) spreadRound(v *state.View, in steps.Input, moves int) (cmds []
 		}
 		p, to := d.cluster.Crowded(v, s, s.Want[0].Release)
 		if n, ok := v.Node(to); ok && v.Movable(p) && in.Now.Sub(n.Since) >= spreadCalm {
-			cmds = append(cmds, state.DisplaceCopies{Processes: []api.ProcessID{p.ID},
+			cmds = append(cmds, state.DisplaceCopies{Processes: []api.ProcessID{p.ID}, Cause: api.StopRebalancing,
 				Reason: "the copies are spread more evenly with one on node " + n.Name})
 		}
 	}

@@ -157,6 +157,15 @@ func Reported(c state.Command) bool {
 	return false
 }
 
+// Stops reports whether a command stops processes. In a rack with an older format it works without its causes.
+func Stops(c state.Command) bool {
+	switch c.(type) {
+	case state.StopProcess, state.SetDesired, state.DisplaceCopies, state.ApplyPlan:
+		return true
+	}
+	return false
+}
+
 // Lowered returns a command without the fields that were added after a format.
 func Lowered(c state.Command, format uint32) (state.Command, error) {
 	doc, err := json.Marshal(c)

@@ -223,12 +223,13 @@ func (c *change) stopJob(id api.JobID, result api.JobStatus, cause string) {
 	j.Status, j.Result, j.Cause, j.Wait = api.JobStopping, result, cutMessage(cause), api.JobWait{}
 	var stop SetDesired
 	for p := range c.TasksOf(j) {
-		stop.Moves = append(stop.Moves, DesiredMove{Process: p.ID, Desired: api.DesiredStop, Reason: "its job stops"})
+		stop.Moves = append(stop.Moves,
+			DesiredMove{Process: p.ID, Desired: api.DesiredStop, Cause: api.StopObsolete, Reason: "its job stops"})
 	}
 	stop.apply(c)
 	if b, ok := c.Build(j.Build); ok && !b.Status.Ended() {
 		if p, ok := c.Process(b.Process); ok && p.Live() {
-			c.retire(p, "cancelled with job "+string(id))
+			c.retire(p, api.StopObsolete, "cancelled with job "+string(id))
 		} else if !ok {
 			c.CancelBuild(b.ID, "cancelled with job "+string(id)).apply(c)
 		}

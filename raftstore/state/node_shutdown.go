@@ -34,7 +34,7 @@ func (cmd ShutDownNode) apply(c *change) *api.Error {
 	}
 	for _, p := range slices.Collect(c.ProcessesOn(n.ID)) {
 		if p.Live() {
-			c.retire(p, "node "+n.Name+" shuts down")
+			c.retire(p, api.StopShutdown, "node "+n.Name+" shuts down")
 		}
 	}
 	return nil

@@ -33,7 +33,7 @@ func (cmd ApplyPlan) apply(c *change) *api.Error {
 	c.planned, c.overcommit = cmd.Index, cmd.Overcommit
 	for _, s := range cmd.Stop {
 		if p, ok := c.Process(s.Process); ok && p.Live() {
-			c.retire(p, s.Reason)
+			c.retire(p, s.Cause, s.Reason)
 		}
 	}
 	for i := range cmd.Place {

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -16,6 +17,7 @@ type CreateProcess struct{ Process api.Process }
 // StopProcess takes one process out of service; a copy of a service is replaced.
 type StopProcess struct {
 	Process api.ProcessID
+	Cause   api.StopCause `json:",omitzero" since:"15"`
 	Reason  string
 }
 
@@ -51,6 +53,7 @@ func Reporting(node api.NodeID, statuses map[api.ProcessID]api.ProcessStatus) Up
 type DesiredMove struct {
 	Process api.ProcessID
 	Desired api.Desired
+	Cause   api.StopCause `json:",omitzero" since:"15"`
 	Reason  string
 	// Forced means that the drain limit passed with requests in flight.
 	Forced bool
@@ -102,17 +105,18 @@ func (cmd StopProcess) apply(c *change) *api.Error {
 	if !p.Live() {
 		return api.Errorf(api.CodeConflict, "process %s has ended already: %s", p.ID, p.Observed.State)
 	}
-	c.retire(p, cmd.Reason)
+	c.retire(p, cmd.Cause, cmd.Reason)
 	return nil
 }
 
 // retire takes a process out of service. A pending one ends at once, because no node has it.
-func (c *change) retire(p *api.Process, reason string) {
+func (c *change) retire(p *api.Process, cause api.StopCause, reason string) {
 	if p.Desired != api.DesiredRun {
 		return
 	}
 	next := *p
 	next.Desired, next.Reason, next.DrainSince, next.Ready = api.DesiredDrain, reason, c.at, false
+	c.noteStop(&next.Observed, cause)
 	if p.Node == "" {
 		next.Desired = api.DesiredStop
 		next.Observed.State, next.Observed.Finished, next.Observed.Message = api.StateFailed, c.at,
@@ -120,6 +124,13 @@ func (c *change) retire(p *api.Process, reason string) {
 	}
 	c.replaceProcess(p, &next)
 	c.event("process.retired", p.App, string(p.ID), reason)
+}
+
+// noteStop records why a process is stopped. The first cause counts.
+func (c *change) noteStop(status *api.ProcessStatus, cause api.StopCause) {
+	if c.Format() >= FormatV06 {
+		status.StopCause = cmp.Or(status.StopCause, cause)
+	}
 }
 
 // apply stores the reports of an agent.
@@ -162,6 +173,7 @@ func (c *change) observe(p *api.Process, status api.ProcessStatus) {
 	if status.Addr == "" {
 		status.Addr = p.Observed.Addr
 	}
+	status.StopCause = cmp.Or(p.Observed.StopCause, status.StopCause)
 	next.Observed = status
 	if !next.Live() {
 		next.Ready = false
@@ -207,6 +219,7 @@ func (c *change) loseProcess(id api.ProcessID, reason string) {
 	p, _ := c.Process(id) // the end of a task may have stopped the others of its job
 	status := p.Observed
 	status.State, status.Finished, status.Message = api.StateLost, c.at, reason
+	c.noteStop(&status, api.StopNodeFault)
 	c.observe(p, status)
 }
 
@@ -246,6 +259,7 @@ func (cmd SetDesired) apply(c *change) *api.Error {
 		}
 		next := *p
 		next.Desired, next.Ready, next.Forced = m.Desired, false, m.Forced
+		c.noteStop(&next.Observed, m.Cause)
 		if next.Reason == "" {
 			next.Reason = m.Reason
 		}

@@ -11,6 +11,7 @@ import (
 // DisplaceCopies frees the slots of copies that keep serving, so that the scheduler starts successors for them.
 type DisplaceCopies struct {
 	Processes []api.ProcessID
+	Cause     api.StopCause `json:",omitzero" since:"15"`
 	Reason    string
 }
 
@@ -87,7 +88,7 @@ func (c *change) reinstate(p *api.Process) {
 			c.setDisplaced(p, api.DisplacedMoving)
 			return
 		}
-		c.retire(successor, "the copy that it would have replaced stays: "+string(p.ID))
+		c.retire(successor, api.StopReplaced, "the copy that it would have replaced stays: "+string(p.ID))
 	}
 	c.setDisplaced(p, api.NotDisplaced)
 	if spec, ok := c.Spec(p.Release, p.Service); ok && spec.Agent {

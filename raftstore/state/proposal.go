@@ -144,7 +144,7 @@ func (c *change) eraseProposals(app api.AppName) {
 // endProposal ends a proposal, and forgets the oldest that have ended.
 func (c *change) endProposal(p Proposal, status api.ProposalStatus, cause string) {
 	if test, ok := c.Process(p.Test); ok && test.Live() {
-		c.retire(test, "its proposal has ended")
+		c.retire(test, api.StopObsolete, "its proposal has ended")
 	}
 	kept := 0
 	for _, old := range c.Proposals(p.App) {

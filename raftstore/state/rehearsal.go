@@ -79,7 +79,7 @@ func (c *change) stopRehearsal(d *api.Deployment) {
 func (c *change) retireRehearsal(d *api.Deployment) {
 	for _, p := range slices.Collect(c.ProcessesOfApp(d.App)) {
 		if p.Live() && p.Rehearses() != "" && p.Run.Deployment == d.ID {
-			c.retire(p, "its rehearsal is over")
+			c.retire(p, api.StopObsolete, "its rehearsal is over")
 		}
 	}
 }

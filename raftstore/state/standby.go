@@ -250,7 +250,7 @@ func (c *change) dismiss(r *api.VolumeRecord, number int32, keep bool, reason st
 // retireOn stops the processes on a generation.
 func (c *change) retireOn(r *api.VolumeRecord, g api.Generation, reason string) {
 	for _, p := range c.liveOn(r, g) {
-		c.retire(p, reason)
+		c.retire(p, api.StopStandby, reason)
 	}
 }
 

@@ -249,7 +249,7 @@ func (cmd RunTimer) apply(c *change) *api.Error {
 	if cmd.Replace {
 		for _, p := range slices.Collect(c.ProcessesOfApp(a.Name)) {
 			if p.Live() && p.RunOf(t.Name) {
-				c.retire(p, "the next run of timer "+string(t.Name)+" replaces it")
+				c.retire(p, api.StopObsolete, "the next run of timer "+string(t.Name)+" replaces it")
 			}
 		}
 	}

@@ -80,7 +80,7 @@ func (c *change) use(r *api.VolumeRecord, g api.Generation, reason string) {
 		case !ok || p.Kind != api.KindService || spec.Stateful() && p.Slot != r.Slot:
 		case old.Node != "" && p.Node != old.Node:
 		case p.Live():
-			c.retire(p, reason)
+			c.retire(p, api.StopData, reason)
 		case !old.Moved || p.Desired == api.DesiredRun:
 			c.eraseProcess(p)
 		}

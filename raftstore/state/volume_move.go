@@ -229,7 +229,7 @@ func (c *change) checkPause(r *api.VolumeRecord) *api.Error {
 func (c *change) pause(r *api.VolumeRecord) {
 	c.saveVolume(*r)
 	for _, p := range c.UsersOf(r) {
-		c.retire(p, r.Paused())
+		c.retire(p, api.StopData, r.Paused())
 	}
 }
 

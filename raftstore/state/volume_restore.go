@@ -177,7 +177,7 @@ func (c *change) failOneRestore(r *api.VolumeRecord, why string) {
 // discardLoaded stops the process that fills a generation, and lets the generation be deleted.
 func (c *change) discardLoaded(r *api.VolumeRecord, reason string) {
 	if p, ok := c.Process(r.Restore.Process); ok && p.Live() {
-		c.retire(p, reason)
+		c.retire(p, api.StopData, reason)
 	}
 	if g := r.Restore.Into; g.Node != "" {
 		g.Until, g.Unfinished = c.at, true

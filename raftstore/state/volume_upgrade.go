@@ -186,7 +186,7 @@ func (c *change) restartDatabase(r *api.VolumeRecord, reason string) {
 		switch {
 		case p.Kind != api.KindService:
 		case p.Live():
-			c.retire(p, reason)
+			c.retire(p, api.StopData, reason)
 		default:
 			c.eraseProcess(p)
 		}

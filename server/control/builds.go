@@ -250,7 +250,7 @@ func (s *Server) cancelBuild(
 // buildCanceller returns the command that cancels a build which has not ended.
 func buildCanceller(v *state.View, b *api.Build, why string) state.Command {
 	if p, ok := v.Process(b.Process); ok && p.Live() { // the build ends with it
-		return state.StopProcess{Process: p.ID, Reason: why}
+		return state.StopProcess{Process: p.ID, Cause: api.StopObsolete, Reason: why}
 	}
 	return v.CancelBuild(b.ID, why)
 }

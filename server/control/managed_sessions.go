@@ -221,7 +221,8 @@ func (s *Server) awaitClient(
 func (s *Server) stopClient(ctx context.Context, id api.ProcessID) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), clientStop)
 	defer cancel()
-	_, err := s.propose(ctx, s.request(ctx, ""), "stop", state.StopProcess{Process: id, Reason: "its session has ended"})
+	stop := state.StopProcess{Process: id, Cause: api.StopObsolete, Reason: "its session has ended"}
+	_, err := s.propose(ctx, s.request(ctx, ""), "stop", stop)
 	if err != nil && api.CodeOf(err) != api.CodeConflict { // it has ended already
 		s.cfg.Log.Warn("process with client programs not stopped; its node stops it", "process", id, "err", err)
 	}

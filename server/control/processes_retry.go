@@ -19,7 +19,7 @@ func (s *Server) waitStarted(ctx context.Context, v *state.View, id api.ProcessI
 			return nil, err
 		}
 		if p.Observed.State == api.StatePending {
-			stop := state.StopProcess{Process: p.ID, Reason: p.Waiting}
+			stop := state.StopProcess{Process: p.ID, Cause: api.StopObsolete, Reason: p.Waiting}
 			if err := term.Try(ctx, s.cfg.Store, s.cfg.Now, stop); err != nil {
 				return nil, err
 			}

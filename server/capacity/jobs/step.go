@@ -62,8 +62,8 @@ func drain(v *state.View, now time.Time) (cmds []state.Command, due time.Time) {
 			case now.Before(p.Run.Task.Leave):
 				due = steps.Sooner(due, p.Run.Task.Leave)
 			default:
-				moves = append(moves,
-					state.DesiredMove{Process: p.ID, Desired: api.DesiredStop, Reason: "node " + n.Name + " is draining"})
+				moves = append(moves, state.DesiredMove{Process: p.ID, Desired: api.DesiredStop, Cause: api.StopShutdown,
+					Reason: "node " + n.Name + " is draining"})
 			}
 		}
 	}

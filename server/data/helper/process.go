@@ -108,7 +108,7 @@ func (l Leader) Await(
 func (l Leader) ShutDown(
 	ctx context.Context, id api.ProcessID, reason string, limit time.Duration,
 ) (*api.Process, error) {
-	err := term.Do(ctx, l.Store, l.Now, state.StopProcess{Process: id, Reason: reason})
+	err := term.Do(ctx, l.Store, l.Now, state.StopProcess{Process: id, Cause: api.StopObsolete, Reason: reason})
 	if term.Unrefused(err) != nil { // a refusal means that it has ended
 		return nil, err
 	}
@@ -123,7 +123,7 @@ func (l Leader) Stop(ctx context.Context, id api.ProcessID, reason string) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopMax)
 	defer cancel()
-	_ = term.Try(ctx, l.Store, l.Now, state.StopProcess{Process: id, Reason: reason}) // see above
+	_ = term.Try(ctx, l.Store, l.Now, state.StopProcess{Process: id, Cause: api.StopObsolete, Reason: reason}) // see above
 }
 
 // StopAll stops the helpers that earlier leaders have left. A new leader calls it before it starts any.
@@ -137,7 +137,8 @@ func (l Leader) StopAll(ctx context.Context) error {
 		if !p.Helps() || p.Desired != api.DesiredRun {
 			continue
 		}
-		err := term.Try(ctx, l.Store, l.Now, state.StopProcess{Process: p.ID, Reason: api.LeaderChanged})
+		stop := state.StopProcess{Process: p.ID, Cause: api.StopObsolete, Reason: api.LeaderChanged}
+		err := term.Try(ctx, l.Store, l.Now, stop)
 		if term.Unrefused(err) != nil {
 			return fmt.Errorf("stop helper %s: %w", p.ID, err)
 		}

@@ -13,16 +13,18 @@ import (
 // successorMax is how long a copy on a healthy node waits for its successor to become ready.
 const successorMax = 10 * time.Minute
 
-// settle ends the displacement of the copies of one service. Those that are no longer needed stop. One on a healthy
-// node gets its slot back if no successor is coming.
+// settle ends the displacement of the copies of one service. It asks to stop them all, the most useful first, and
+// package stops keeps as many as are still needed. One on a healthy node gets its slot back if no successor is coming.
 func (p *pass) settle(copies []*api.Process) {
 	slices.SortStableFunc(copies, func(a, b *api.Process) int { return cmp.Compare(p.worth(b), p.worth(a)) })
-	needed := min(len(copies), p.missing(copies))
-	for _, q := range copies[needed:] {
-		p.cmds = append(p.cmds, state.StopProcess{Process: q.ID, Reason: "another copy has taken its place"})
+	if p.hasSuccessors(copies[0].Key()) {
+		for _, q := range copies {
+			p.cmds = append(p.cmds,
+				state.StopProcess{Process: q.ID, Cause: api.StopReplaced, Reason: "another copy has taken its place"})
+		}
 	}
-	for _, q := range copies[:needed] {
-		if p.stays(q) {
+	for _, q := range copies {
+		if p.stays(q) { // this does nothing if the copy has just been stopped
 			p.cmds = append(p.cmds, state.ReinstateCopies{Processes: []api.ProcessID{q.ID}})
 		}
 	}
@@ -41,24 +43,15 @@ func (p *pass) worth(q *api.Process) int {
 	return 0
 }
 
-// missing returns how many ready copies a service would lack without its displaced ones.
-func (p *pass) missing(copies []*api.Process) int {
-	first := copies[0]
-	a, ok := p.v.App(first.App)
+// hasSuccessors reports whether other copies can take the place of a service's displaced ones. That is not so if it
+// runs on every node or is being removed. Its copies then stop when their release is no longer wanted.
+func (p *pass) hasSuccessors(key api.ServiceKey) bool {
+	a, ok := p.v.App(key.App)
 	if !ok {
-		return 0
+		return true
 	}
-	spec, ok := p.v.Spec(p.v.TargetRelease(a), first.Service)
-	if !ok || spec.Agent { // they stop when their release is no longer wanted
-		return len(copies)
-	}
-	missing := steps.Wanted(p.v, a.Name, spec).Count
-	for q := range p.v.LiveOf(first.Key()) {
-		if q.HoldsSlot() && q.Ready && !p.v.Silent(q) {
-			missing--
-		}
-	}
-	return max(0, missing)
+	spec, ok := p.v.Spec(p.v.TargetRelease(a), key.Service)
+	return ok && !spec.Agent
 }
 
 // stays reports whether a displaced copy is on a healthy node, and its successor finds no room or does not work.

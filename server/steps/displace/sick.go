@@ -27,7 +27,7 @@ func (p *pass) sick(n *api.Node, c *api.NodeCondition) {
 		case q.HoldsSlot() && p.v.Movable(q):
 			movable = append(movable, q)
 		case q.HoldsSlot() && p.mayFailOver(q):
-			p.cmds = append(p.cmds, state.StopProcess{Process: q.ID, Reason: reason})
+			p.cmds = append(p.cmds, state.StopProcess{Process: q.ID, Cause: api.StopNodeFault, Reason: reason})
 		case unusable && p.isStuck(q):
 			lost = append(lost, q)
 		}

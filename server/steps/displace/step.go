@@ -53,7 +53,7 @@ func (p *pass) reached(at time.Time) bool {
 
 func (p *pass) displace(copies []*api.Process, reason string) {
 	if len(copies) > 0 {
-		p.cmds = append(p.cmds, state.DisplaceCopies{Processes: ids(copies), Reason: reason})
+		p.cmds = append(p.cmds, state.DisplaceCopies{Processes: ids(copies), Cause: api.StopNodeFault, Reason: reason})
 	}
 }
 

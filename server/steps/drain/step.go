@@ -20,7 +20,8 @@ func Step(v *state.View, _ state.Changes, _ steps.Input) (cmds []state.Command, 
 				continue
 			}
 			if spec, ok := v.Spec(p.Release, p.Service); ok && spec.Agent {
-				cmds = append(cmds, state.StopProcess{Process: p.ID, Reason: "node " + n.Name + " is draining"})
+				cmds = append(cmds,
+					state.StopProcess{Process: p.ID, Cause: api.StopDrain, Reason: "node " + n.Name + " is draining"})
 			}
 		}
 	}

@@ -154,7 +154,7 @@ func (p *pass) isReady(q *api.Process) bool {
 
 // drain lets a process stop when no router sends it requests any more.
 func (p *pass) drain(q *api.Process) {
-	move := state.DesiredMove{Process: q.ID, Desired: api.DesiredStop, Reason: q.Reason}
+	move := state.DesiredMove{Process: q.ID, Desired: api.DesiredStop, Cause: q.Observed.StopCause, Reason: q.Reason}
 	if _, named := p.since[q.ID]; named {
 		return // the table without it comes next
 	}

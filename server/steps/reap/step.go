@@ -80,7 +80,7 @@ func stopProcesses(v *state.View, app api.AppName) (cmds []state.Command, live b
 		}
 		live = true
 		if p.Desired == api.DesiredRun {
-			cmds = append(cmds, state.StopProcess{Process: p.ID, Reason: "the app was deleted"})
+			cmds = append(cmds, state.StopProcess{Process: p.ID, Cause: api.StopRequested, Reason: "the app was deleted"})
 		}
 	}
 	return cmds, live

@@ -98,7 +98,8 @@ func (p *pass) hookRuns() bool {
 func (p *pass) stopHooks(d *api.Deployment) {
 	for q := range p.v.ProcessesOfApp(p.app.Name) {
 		if q.Live() && q.Run != nil && q.Run.Deployment == d.ID && q.Desired == api.DesiredRun {
-			p.cmds = append(p.cmds, state.StopProcess{Process: q.ID, Reason: "the deployment goes back"})
+			p.cmds = append(p.cmds,
+				state.StopProcess{Process: q.ID, Cause: api.StopObsolete, Reason: "the deployment goes back"})
 		}
 	}
 }

@@ -159,7 +159,7 @@ func (p *pass) want(svc *api.Service, release api.ReleaseID) ([]api.Want, bool) 
 	wantNew, _ := b.next(t.fresh, t.ready, max(t.old-t.leaving, total(old)), t.leaving)
 	keep := min(wantOld, t.staleWorking)
 	for _, q := range t.stale[keep:] {
-		p.cmds = append(p.cmds, state.StopProcess{Process: q.ID, Reason: p.stale(svc, spec, q)})
+		p.cmds = append(p.cmds, state.StopProcess{Process: q.ID, Cause: api.StopRestart, Reason: p.stale(svc, spec, q)})
 	}
 	var want []api.Want
 	if wantNew+keep > 0 {

@@ -72,7 +72,7 @@ func (p *pass) rest() state.Command {
 	}
 	for i := range p.r.Standbys {
 		if q, _ := p.v.StandbyProcess(&p.r.Standbys[i]); q != nil && q.Live() && q.Desired == api.DesiredRun {
-			return state.StopProcess{Process: q.ID, Reason: "its database has stopped"}
+			return state.StopProcess{Process: q.ID, Cause: api.StopStandby, Reason: "its database has stopped"}
 		}
 	}
 	return nil
@@ -276,7 +276,7 @@ func (p *pass) renew() state.Command {
 			return nil
 		case next != nil || q == nil || !q.Live() || q.Desired != api.DesiredRun || p.outdated(q) == "":
 		case up && steps.NoRoom(p.v, p.r, s.Node, p.spec, q.Ask) == "" && !p.failing():
-			next = state.StopProcess{Process: q.ID, Reason: p.outdated(q)}
+			next = state.StopProcess{Process: q.ID, Cause: api.StopStandby, Reason: p.outdated(q)}
 		}
 	}
 	return next

@@ -89,7 +89,7 @@ func (r *Rack) Play(t *testing.T, d *datadriven.TestData) string {
 	case "stop":
 		for p := range r.State.View().LiveOf(key(word)) {
 			if p.Slot == number(t, d.CmdArgs[1].Key) {
-				r.apply("ann", state.StopProcess{Process: p.ID, Reason: "stopped by ann"})
+				r.apply("ann", state.StopProcess{Process: p.ID, Cause: api.StopRequested, Reason: "stopped by ann"})
 			}
 		}
 	case "build":

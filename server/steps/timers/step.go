@@ -131,7 +131,8 @@ func dropStale(v *state.View, t *state.Timer) (cmds []state.Command) {
 	}
 	for _, p := range all {
 		if scheduled := !p.Run.Due.IsZero(); scheduled && (p.Release != a.Release || p.Run.Due.Before(newest)) {
-			cmds = append(cmds, state.StopProcess{Process: p.ID, Reason: "a later run of the timer replaces it"})
+			cmds = append(cmds,
+				state.StopProcess{Process: p.ID, Cause: api.StopObsolete, Reason: "a later run of the timer replaces it"})
 		}
 	}
 	return cmds

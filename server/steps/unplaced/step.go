@@ -34,7 +34,7 @@ func (w *Watch) Step(v *state.View, _ state.Changes, in steps.Input) (cmds []sta
 			builds[p.App]++
 			if builds[p.App] > BuildsMax {
 				why := fmt.Sprintf("%d newer builds of the app are waiting", BuildsMax)
-				cmds = append(cmds, state.StopProcess{Process: p.ID, Reason: why})
+				cmds = append(cmds, state.StopProcess{Process: p.ID, Cause: api.StopObsolete, Reason: why})
 				continue
 			}
 		}
@@ -80,5 +80,5 @@ func giveUp(v *state.View, p *api.Process, o waiting.Obstacle, waited time.Durat
 		failure := why + "; the build will not start later, so fix the cause and build again"
 		cmds = append(cmds, state.EndBuild{Build: b.ID, Failure: failure})
 	}
-	return append(cmds, state.StopProcess{Process: p.ID, Reason: why})
+	return append(cmds, state.StopProcess{Process: p.ID, Cause: api.StopTimeLimit, Reason: why})
 }
