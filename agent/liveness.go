@@ -6,7 +6,7 @@ import (
 	"slipway/api"
 )
 
-// A copy that fails its liveness check keeps running until the leader stops it, see server/steps/turns. Nodes cannot
+// A copy that fails its liveness check keeps running until the leader stops it, see server/steps/stops. Nodes cannot
 // agree on turns without a leader, so then the slot decides: one turn in each round belongs to it.
 const (
 	turnLength    = time.Minute

@@ -9,6 +9,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/server/steps/stops"
 )
 
 // TestRulesOfOperations: the table in operations.md is the one that the rack obeys.
@@ -27,6 +28,23 @@ func TestRulesOfOperations(t *testing.T) {
 		}
 	}
 	checkTable(t, "reference/operations.md", table)
+}
+
+// TestCausesOfStops: the table in stops.md is the one that the gate obeys.
+func TestCausesOfStops(t *testing.T) {
+	waits := map[stops.Wait]string{
+		stops.ForNothing: "nothing", stops.ForMinimum: "[the minimum](#the-minimum)", stops.ForTurn: "[its turn](#turns)",
+		stops.ForSuccessor: "[a successor](#moves)", stops.ForCalm: "[a stable service](#moves)",
+	}
+	table := "| cause | when | waits for |\n|---|---|---|\n"
+	for _, cause := range api.StopCauses() {
+		rule, ok := stops.RuleOf(cause)
+		if !ok {
+			t.Errorf("the cause %q has no rule in server/steps/stops", cause)
+		}
+		table += fmt.Sprintf("| `%s` | %s | %s |\n", cause, rule.When, waits[rule.Waits])
+	}
+	checkTable(t, "reference/stops.md", table)
 }
 
 // TestMapOfServer: server/DESIGN.md lists each package below server, with the first sentence of its comment.

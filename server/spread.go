@@ -81,7 +81,7 @@ func maySpread(v *state.View, s *api.Service, now time.Time) bool {
 		age := now.Sub(p.Created)
 		switch {
 		case p.Kind != api.KindService:
-		case p.Live() && (!p.HoldsSlot() || !p.Ready || v.Silent(p) || age < spreadCalm):
+		case p.Live() && age < spreadCalm:
 			return false
 		case p.Failed() && p.Release == s.Want[0].Release && age < spreadWary:
 			return false

@@ -127,8 +127,10 @@ var Mutants = []Mutant{
 		Finder{"./server/steps/liveness", "TestStep"}},
 	{"a successor starts before the lease has ended", "server/steps/displace/silent.go",
 		"return p.silentFor(n, lease.Wait)", "return p.silentFor(n, lease.Wait/2)", promises},
-	{"a displaced copy stops before its successor is ready", "server/steps/displace/settle.go",
-		"if q.HoldsSlot() && q.Ready && !p.v.Silent(q) {", "if q.HoldsSlot() && !p.v.Silent(q) {", promises},
+	{"a displaced copy stops before its successor is ready", "server/steps/stops/gate.go",
+		"if s.ready+s.standIns >= s.target {", "if s.live+s.standIns > s.target {", promises},
+	{"the last copy that serves is stopped", "server/steps/stops/gate.go", "s.inService > s.minimum && s.serving > 1",
+		"s.inService > s.minimum", Finder{"./server", "TestWhatTheGateGrants"}},
 	{"a router leaves its visitors to an unhealthy one", "agent/router/peers/health.go",
 		"m.version <= h.version || !m.healthy", "m.version <= h.version",
 		Finder{"./agent/router/peers", "TestWhoIsLeftBehind"}},
@@ -171,7 +173,7 @@ var Mutants = []Mutant{
 		"sum.failed() < 1 ||", Finder{"./server/troubles", "TestHarmlessErrorsAreNoTrouble"}},
 	{"a single sick copy keeps its traffic", "server/steps/failing.go", "len(c.failing) <= len(c.passing)",
 		"len(c.failing) == 0", Finder{"./server/steps/ingress", "TestWhichFailingCopiesKeepTheirTraffic"}},
-	{"liveness stops all copies at once", "server/steps/turns/step.go", "ahead > 0 && in.Now", "ahead < 0 && in.Now",
+	{"liveness stops all copies at once", "server/steps/stops/gate.go", "ahead == 0 ||", "ahead >= 0 ||",
 		Finder{"./e2e/bubble", "TestHungCopiesAreReplacedInTurn"}},
 
 	// The scheduler.
@@ -194,7 +196,7 @@ var Mutants = []Mutant{
 		"if !b.IsZero() && b.Before(a) {", scenario("TestNodeLossMovesCopies")},
 	{"two copies of a singleton", "scheduler/schedule.go", "case d.singleton && d.alive > 0:",
 		"case d.singleton && d.alive > 1:", Finder{"./scheduler", "TestPlansAreSafe"}},
-	{"two copies on one volume", "server/steps/rollout/pace.go", "case spec.Alone(n):", "case spec.Singleton:",
+	{"two copies on one volume", "server/steps/stops/allowance.go", "case spec.Alone(n):", "case spec.Singleton:",
 		scenario("TestOneCopyHasItsVolumeAlone")},
 	{"a successor does not wait for the volume", "scheduler/schedule.go", "case d.guarded && d.alive > 0:",
 		"case d.guarded && d.alive > 1:", scenario("TestOneCopyHasItsVolumeAlone")},
@@ -210,9 +212,9 @@ var Mutants = []Mutant{
 		"if held.HoldsPort(p.Host, p.Protocol) && p.Port < 0 {", Finder{"./scheduler", "TestPlansAreSafe"}},
 
 	// The leader's steps.
-	{"one copy too many", "server/steps/rollout/pace.go", "wantNew = min(b.n, max(fresh, b.n+b.surge-held))",
-		"wantNew = min(b.n+1, max(fresh, b.n+1+b.surge-held))", scenario("TestRollingDeployKeepsTheMinimum")},
-	{"undercut the minimum", "server/steps/rollout/pace.go", "wantOld = max(0, b.n-b.missing-ready)", "wantOld = 0",
+	{"one copy too many", "server/steps/rollout/pace.go", "wantNew = min(b.n, max(fresh, b.n+b.Surge-held))",
+		"wantNew = min(b.n+1, max(fresh, b.n+1+b.Surge-held))", scenario("TestRollingDeployKeepsTheMinimum")},
+	{"undercut the minimum", "server/steps/rollout/pace.go", "wantOld = max(0, b.n-b.Missing-ready)", "wantOld = 0",
 		scenario("TestRollingDeployKeepsTheMinimum")},
 	{"a receipt that nobody checked", "server/steps/rollout/receipt.go", "r.Verified = r.Verified && s.Ready >= s.Count",
 		"r.Verified = r.Verified && s.Ready > s.Count", scenario("TestRollingDeployKeepsTheMinimum")},

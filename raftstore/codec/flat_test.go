@@ -12,7 +12,6 @@ import (
 var frequent = []state.Command{
 	state.AckRoutes{Node: "n1", Version: 70, Draining: []api.ProcessID{}},
 	state.SetReady{Ready: []api.ProcessID{"p1", "p2"}},
-	state.StopProcess{Process: "p1", Reason: "node one is draining"},
 	state.LockApp{App: "shop", Locked: true},
 }
 

@@ -169,12 +169,7 @@ func (w *whyBuilder) process(p *api.Process, depth int) {
 	o, id := &p.Observed, string(p.ID)
 	w.nodeFaults(p)
 	w.succession(p)
-	if !p.Live() {
-		w.add(o.Finished, id, "%s", troubles.CauseOfEnd(p))
-	}
-	if p.Desired != api.DesiredRun {
-		w.add(p.DrainSince, id, "was taken out of service: %s", p.Reason)
-	}
+	w.end(p)
 	if o.Probe != nil {
 		w.add(o.Probe.At, id, "%s", troubles.CauseOfProbe(o.Probe))
 	}
@@ -208,6 +203,21 @@ func (w *whyBuilder) process(p *api.Process, depth int) {
 	if b, ok := w.view.Build(p.Build); ok {
 		w.build(b)
 	}
+}
+
+// end explains how a process ended, and why it was stopped.
+func (w *whyBuilder) end(p *api.Process) {
+	id, cause := string(p.ID), troubles.StopCause(p)
+	if p.Desired == api.DesiredRun {
+		if !p.Live() {
+			w.add(p.Observed.Finished, id, "%s%s", troubles.CauseOfEnd(p), cause)
+		}
+		return
+	}
+	if !p.Live() {
+		w.add(p.Observed.Finished, id, "%s", troubles.CauseOfEnd(p))
+	}
+	w.add(p.DrainSince, id, "was taken out of service: %s%s", p.Reason, cause)
 }
 
 // replaced returns the process that p replaced.
@@ -357,7 +367,7 @@ func (w *whyBuilder) service(a *api.App, r *api.Release, spec *api.ServiceSpec) 
 	}
 	slices.SortFunc(ended, func(x, y *api.Process) int { return y.Observed.Finished.Compare(x.Observed.Finished) })
 	for _, p := range ended[:min(whyLast, len(ended))] {
-		w.add(p.Observed.Finished, string(p.ID), "%s", troubles.CauseOfEnd(p))
+		w.end(p)
 		if w.Failed == nil && info.Ready < info.Count {
 			w.Failed = troubles.CauseOfFailure(p)
 		}

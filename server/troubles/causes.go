@@ -28,6 +28,14 @@ func CauseOfEnd(p *api.Process) string {
 	return text + AfterColon(o.Message)
 }
 
+// StopCause returns the cause of a process's stop in parentheses, or "" if it has none.
+func StopCause(p *api.Process) string {
+	if p.Observed.StopCause == api.NotStopped {
+		return ""
+	}
+	return " (cause: " + p.Observed.StopCause.String() + ")"
+}
+
 // CauseOfProbe describes the result of a probe.
 func CauseOfProbe(r *api.ProbeResult) string {
 	found := r.Error

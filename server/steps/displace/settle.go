@@ -3,15 +3,12 @@ package displace
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"slipway/api"
 	"slipway/raftstore/state"
 	"slipway/server/steps"
+	"slipway/server/steps/stops"
 )
-
-// successorMax is how long a copy on a healthy node waits for its successor to become ready.
-const successorMax = 10 * time.Minute
 
 // settle ends the displacement of the copies of one service. It asks to stop them all, the most useful first, and
 // package stops keeps as many as are still needed. One on a healthy node gets its slot back if no successor is coming.
@@ -61,7 +58,7 @@ func (p *pass) stays(q *api.Process) bool {
 		return false
 	}
 	for other := range p.v.LiveOf(q.Key()) {
-		if other.HoldsSlot() && !other.Ready && !p.reached(p.in.Since(other.Created).Add(successorMax)) {
+		if other.HoldsSlot() && !other.Ready && !p.reached(p.in.Since(other.Created).Add(stops.SuccessorMax)) {
 			return false
 		}
 	}

@@ -37,7 +37,7 @@ func TestOnlyAgentsLeave(t *testing.T) {
 	yes := true
 	s.Must(state.UpdateNode{Node: "n1", Draining: &yes})
 	cmds, _ := Step(s.View(), state.Everything(), steps.Input{})
-	want := state.StopProcess{Process: "n1-logs-service", Reason: "node n1 is draining"}
+	want := state.StopProcess{Process: "n1-logs-service", Cause: api.StopDrain, Reason: "node n1 is draining"}
 	if len(cmds) != 1 || cmds[0] != want {
 		t.Fatalf("decided %+v, want %+v", cmds, want)
 	}

@@ -19,8 +19,10 @@ func (p *pass) worthKeeping(q *api.Process) bool {
 func (p *pass) worth(q *api.Process) int {
 	switch {
 	case q.Ready:
-		return 2
+		return 3
 	case p.worthKeeping(q):
+		return 2
+	case q.InService():
 		return 1
 	}
 	return 0

@@ -5,6 +5,7 @@ import (
 
 	"slipway/api"
 	"slipway/server/steps"
+	"slipway/server/steps/stops"
 )
 
 // side is the part of a service that want looks at, while it has copies of two releases on purpose. The zero value is
@@ -64,7 +65,7 @@ func (p *pass) both(svc *api.Service, spec *api.ServiceSpec, release api.Release
 	want, done := p.want(svc, release)
 	before, _ := p.v.Spec(p.canaryFrom, svc.Key.Service)
 	n := p.scale(svc, before)
-	missing := boundsOf(before, n).missing
+	missing := stops.AllowanceOf(before, n).Missing
 	switch {
 	case done:
 	case svc.Waiting != "":

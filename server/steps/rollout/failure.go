@@ -11,6 +11,7 @@ import (
 	"slipway/api"
 	"slipway/raftstore/state"
 	"slipway/server/steps"
+	"slipway/server/steps/stops"
 )
 
 const (
@@ -204,8 +205,8 @@ func (p *pass) tolerated(q *api.Process, spec *api.ServiceSpec) int {
 	if !ok {
 		return 0
 	}
-	if b := boundsOf(spec, p.scale(svc, spec)); !b.alone {
-		return b.missing
+	if b := stops.AllowanceOf(spec, p.scale(svc, spec)); !b.Alone {
+		return b.Missing
 	}
 	return 0 // no other copy serves
 }

@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"slipway/api"
+	"slipway/server/steps/stops"
 )
 
 func TestBoundsRoundAsKubernetesDoes(t *testing.T) {
@@ -25,9 +26,9 @@ func TestBoundsRoundAsKubernetesDoes(t *testing.T) {
 		{1, 50, 100, false, 1, 0}, // otherwise nothing could be replaced
 		{0, 50, 200, false, 1, 0},
 	} {
-		b := boundsOf(&api.ServiceSpec{Minimum: c.minimum, Maximum: c.maximum, Singleton: c.singleton}, c.n)
-		if b.surge != c.surge || b.missing != c.missing {
-			t.Errorf("%+v: surge %d, missing %d", c, b.surge, b.missing)
+		b := stops.AllowanceOf(&api.ServiceSpec{Minimum: c.minimum, Maximum: c.maximum, Singleton: c.singleton}, c.n)
+		if b.Surge != c.surge || b.Missing != c.missing {
+			t.Errorf("%+v: surge %d, missing %d", c, b.Surge, b.Missing)
 		}
 	}
 }
@@ -41,9 +42,9 @@ func TestEveryRolloutMovesWithinItsBounds(t *testing.T) {
 			Minimum: rapid.IntRange(0, 100).Draw(t, "minimum"), Maximum: rapid.IntRange(100, 200).Draw(t, "maximum"),
 			Singleton: rapid.IntRange(0, 5).Draw(t, "singleton") == 0,
 		}
-		b := boundsOf(spec, n)
+		b := bounds{n, stops.AllowanceOf(spec, n)}
 		old, draining, fresh, ready := rapid.IntRange(0, 12).Draw(t, "old"), 0, 0, 0
-		serving := min(n-b.missing, old)
+		serving := min(n-b.Missing, old)
 		for step := 0; fresh != n || ready != n || old+draining > 0; step++ {
 			if step > 500 {
 				t.Fatalf("%+v stands still with %d old, %d draining, %d new, %d ready", b, old, draining, fresh, ready)
@@ -56,10 +57,10 @@ func TestEveryRolloutMovesWithinItsBounds(t *testing.T) {
 				t.Fatalf("%+v takes a new copy back: %d of %d", b, wantNew, fresh)
 			}
 			alive := wantNew + old
-			if b.surge == 0 {
+			if b.Surge == 0 {
 				alive += draining
 			}
-			if wantNew > fresh && alive > n+b.surge {
+			if wantNew > fresh && alive > n+b.Surge {
 				t.Fatalf("%+v has %d alive", b, alive)
 			}
 			fresh = wantNew

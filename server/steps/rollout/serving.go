@@ -19,7 +19,7 @@ func (p *pass) oldCopies(svc *api.Service, release api.ReleaseID, t tally, b bou
 	if i, spec := p.serving(svc, release, t); spec != nil && needed > 0 && !p.displacesUnready(svc, release, t, b) {
 		limit := t.others[i].Count
 		if !t.unplaced() { // otherwise the old release would take back the room that it has just made
-			free := b.n + b.surge - t.wanted - total(t.others)
+			free := b.n + b.Surge - t.wanted - total(t.others)
 			limit = max(limit, min(limit+free, p.scale(svc, spec)))
 		}
 		old[i].Count = min(old[i].Count+needed, limit)
@@ -62,7 +62,7 @@ func (p *pass) hasServed(svc *api.Service, release api.ReleaseID) bool {
 // block the deployment that fixes it.
 func (p *pass) displacesUnready(svc *api.Service, release api.ReleaseID, t tally, b bounds) bool {
 	downAtStart := t.wanted == 0 && len(t.workingOf) == 0
-	return b.surge == 0 && downAtStart || p.claimsRoom(svc, release, t)
+	return b.Surge == 0 && downAtStart || p.claimsRoom(svc, release, t)
 }
 
 // rescaled returns what is wanted of a service that stays on the active release for now, such as while a hook runs.

@@ -8,6 +8,7 @@ import (
 	"slipway/api"
 	"slipway/raftstore/state"
 	"slipway/server/steps"
+	"slipway/server/steps/stops"
 )
 
 // tally counts the copies of a service on its way to a release.
@@ -107,6 +108,9 @@ func (p *pass) tally(svc *api.Service, release api.ReleaseID) (t tally) {
 	slices.SortStableFunc(t.others, func(a, b api.Want) int {
 		return cmp.Compare(t.workingOf[b.Release], t.workingOf[a.Release])
 	})
+	if t.fresh > t.ready { // a copy that fails its check may recover before its successor is ready
+		t.staleWorking = len(slices.DeleteFunc(slices.Clone(t.stale), func(q *api.Process) bool { return p.worth(q) == 0 }))
+	}
 	// Copies are stopped from the end of the list: first those that are not ready, then the oldest.
 	slices.SortStableFunc(t.stale, func(a, b *api.Process) int {
 		return cmp.Or(cmp.Compare(p.worth(b), p.worth(a)), b.Created.Compare(a.Created), cmp.Compare(a.ID, b.ID))
@@ -147,11 +151,11 @@ func (p *pass) want(svc *api.Service, release api.ReleaseID) ([]api.Want, bool) 
 	if t.old > t.leaving && t.unsure && (!spec.Agent || !p.outagesLast()) {
 		return p.rescaled(svc, spec), false // until the node recovers, or its copies are displaced
 	}
-	b := boundsOf(spec, n)
+	b := bounds{n, stops.AllowanceOf(spec, n)}
 	if t.singleton {
-		b = inTurn(n)
+		b.Allowance = stops.InTurn(n)
 	}
-	b.missing = p.allowedMissing(svc, of, t, b)
+	b.Missing = p.allowedMissing(svc, of, t, b)
 	_, wantOld := b.next(t.fresh, t.ready, t.old-t.leaving, t.leaving)
 	old := p.oldCopies(svc, of, t, b, wantOld)
 	wantOld -= total(old)
@@ -182,16 +186,16 @@ func (p *pass) hasUsers() bool {
 // the first copy of a release, and others when that copy has proved that the release works.
 func (p *pass) allowedMissing(svc *api.Service, release api.ReleaseID, t tally, b bounds) int {
 	switch {
-	case b.surge == 0:
-		return b.missing
+	case b.Surge == 0:
+		return b.Missing
 	case !p.claimsRoom(svc, release, t):
 		return 0
-	case t.mayHang && b.missing == 0: // or it would block its own repair
+	case t.mayHang && b.Missing == 0: // or it would block its own repair
 		return 1
 	case len(t.others) == 0 || t.proved():
-		return b.missing
+		return b.Missing
 	}
-	return min(b.missing, 1)
+	return min(b.Missing, 1)
 }
 
 // claimsRoom reports whether copies of a release wait for a node, and may take the room of old copies.

@@ -78,12 +78,34 @@ func (g *Gate) move(id api.ProcessID, cause api.StopCause) bool {
 func (g *Gate) spares(q *api.Process, waits Wait) bool {
 	s := g.service(q.Key())
 	switch waits {
+	case ForMinimum:
+		return g.keepsMinimum(s, q)
 	case ForTurn:
 		return g.hasTurn(s, q)
 	case ForSuccessor:
 		return s.hasSuccessor()
 	}
-	return true
+	return s.ready == s.live && s.ready >= s.target
+}
+
+// keepsMinimum reports whether enough copies stay in service without one. The last copy that serves always stays,
+// unless the manifest allows a gap. A copy that fails its check stays only while a successor is starting: it may
+// recover sooner than that is ready, but it must not block its own repair.
+func (g *Gate) keepsMinimum(s *service, q *api.Process) bool {
+	switch {
+	case s.minimum == 0, !q.InService(), g.v.Silent(q), !interchangeable(g.v, q):
+		return true
+	case q.Ready:
+		return s.inService > s.minimum && s.serving > 1
+	}
+	return s.inService > s.minimum || g.reached(s.awaited)
+}
+
+// interchangeable reports whether other copies can stand in for one. If not, its successor needs its slot or its node,
+// so holding it back would stall the rollout, which stops such copies in a fixed order.
+func interchangeable(v *state.View, q *api.Process) bool {
+	spec, ok := v.Spec(q.Release, q.Service)
+	return ok && !spec.Singleton && !spec.Agent && !spec.Stateful()
 }
 
 // hasSuccessor reports whether a displaced copy is no longer needed. Displaced copies stand in for the ready copies

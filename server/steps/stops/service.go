@@ -2,24 +2,38 @@ package stops
 
 import (
 	"maps"
+	"time"
 
 	"slipway/api"
 	"slipway/raftstore/state"
 	"slipway/server/steps"
 )
 
+// SuccessorMax is how long a copy that is still starting counts as a successor that is worth waiting for.
+const SuccessorMax = 10 * time.Minute
+
 // service counts the copies of one service, without those that the gate has let stop.
 type service struct {
 	// active and target are how many copies the app's current release wants, and the one that it is moving to.
 	active, target int
-	// inService counts the copies that serve, or that have served and could do so again.
+	// minimum is how many copies must stay in service.
+	minimum int
+
+	// live counts all copies that have not ended, whether they start, serve or leave.
+	live int
+	// inService counts the copies on nodes that answer which serve, or which have served and could do so again.
 	inService int
-	// ready counts those of them that are ready, hold their slot and are on a node that answers.
+	// serving counts those of them that are ready or merely busy.
+	serving int
+	// ready counts those that are ready and hold their slot.
 	ready int
 	// standIns counts the displaced copies that have to stay.
 	standIns int
-	// replacing counts the copies that are missing because their successors are not ready yet.
+	// replacing counts the copies that are missing because their successors are not ready yet. Copies that are missing
+	// for another reason, such as a lack of capacity, are not among them, because waiting would not bring them back.
 	replacing int
+	// awaited is until when a successor that is starting is worth waiting for; zero if there is none.
+	awaited time.Time
 }
 
 type slot struct {
@@ -35,29 +49,43 @@ func (g *Gate) service(key api.ServiceKey) *service {
 	s := &service{}
 	g.services[key] = s
 	if a, ok := g.v.App(key.App); ok {
-		s.active, s.target = g.wanted(key, a.Release), g.wanted(key, g.v.TargetRelease(a))
+		target := g.v.TargetRelease(a)
+		s.active, s.target = g.wanted(key, a.Release), g.wanted(key, target)
+		s.minimum = minimumOf(g.v, key, target, min(s.active, s.target))
 	}
+	g.count(s, key)
+	return s
+}
+
+func (g *Gate) count(s *service, key api.ServiceKey) {
 	vacant, served := map[slot]bool{}, map[slot]bool{}
 	for q := range g.v.ProcessesOf(key) {
-		if q.Kind != api.KindService {
-			continue
-		}
-		if q.InService() {
-			s.inService++
-			served[slot{q.Release, q.Slot}] = true
-		}
-		if isReady(g.v, q) {
-			s.ready++
-		}
-		runs := q.Desired == api.DesiredRun && q.Observed.State == api.StateRunning
-		if !runs && q.FailsLiveness() || q.Failed() {
-			vacant[slot{q.Release, q.Slot}] = true
+		at := slot{q.Release, q.Slot}
+		switch {
+		case q.Kind != api.KindService:
+		case !q.Live():
+			if q.Failed() {
+				vacant[at] = true
+			}
+		case g.v.Silent(q):
+			s.live++
+		case q.InService() && !g.stopped[q.ID]:
+			s.live++
+			s.add(g.v, q, 1)
+			served[at] = true
+		case q.Desired != api.DesiredRun || g.stopped[q.ID]:
+			s.live++
+			vacant[at] = true
+		default:
+			s.live++
+			if until := g.in.Past(q.Created).Add(SuccessorMax); g.in.Now.Before(until) {
+				s.awaited = steps.Later(s.awaited, until)
+				vacant[at] = true
+			}
 		}
 	}
 	maps.DeleteFunc(vacant, func(at slot, _ bool) bool { return served[at] })
-	// Copies that are missing for another reason, such as a lack of capacity, hold up no turn.
-	s.replacing = min(len(vacant), max(0, max(s.active, s.target)-s.inService))
-	return s
+	s.replacing = min(len(vacant), s.lacking())
 }
 
 // wanted returns how many copies of a service a release wants.
@@ -69,12 +97,42 @@ func (g *Gate) wanted(key api.ServiceKey, release api.ReleaseID) int {
 	return steps.Wanted(g.v, key.App, spec).Count
 }
 
-// remove takes a copy that stops out of the counts.
-func (s *service) remove(_ *state.View, q *api.Process) {
-	if q.InService() && q.FailsLiveness() {
-		s.inService--
-		s.replacing++
+// minimumOf returns how many of a service's n copies must stay in service. Fewer than n are enough only if successors
+// cannot start first, because the manifest forbids that or no node has room.
+func minimumOf(v *state.View, key api.ServiceKey, release api.ReleaseID, n int) int {
+	svc, inForce := v.Service(key)
+	spec, described := v.Spec(release, key.Service)
+	if !inForce || !described {
+		return 0
+	}
+	if a := AllowanceOf(spec, n); a.Surge == 0 || svc.Waiting != "" {
+		n -= a.Missing
+	}
+	planned := 0
+	for _, w := range svc.Want {
+		planned += w.Count
+	}
+	return min(n, planned)
+}
+
+// add counts a copy that is in service, or with n = -1 takes it out of the counts.
+func (s *service) add(v *state.View, q *api.Process, n int) {
+	s.inService += n
+	if q.Ready || steps.Busy(v, q) {
+		s.serving += n
+	}
+	if q.Ready && q.HoldsSlot() {
+		s.ready += n
 	}
 }
 
-func isReady(v *state.View, q *api.Process) bool { return q.HoldsSlot() && q.Ready && !v.Silent(q) }
+// remove notes that a copy stops.
+func (s *service) remove(v *state.View, q *api.Process) {
+	if q.InService() && !v.Silent(q) {
+		s.add(v, q, -1)
+		s.replacing = min(s.replacing+1, s.lacking())
+	}
+}
+
+// lacking returns how many more copies should be in service. During a deployment, the larger count applies.
+func (s *service) lacking() int { return max(0, max(s.active, s.target)-s.inService) }
