@@ -12,8 +12,10 @@ import (
 	"slipway/api/pb"
 	"slipway/raftstore/state"
 	"slipway/server/blobs/registry"
+	"slipway/server/data/volumes"
 	"slipway/server/steps/members"
 	"slipway/server/term"
+	"slipway/server/troubles"
 )
 
 // peerFilesKind is the kind of the leader's question about the files that a server lacks, and peerFilesPath where it
@@ -38,6 +40,64 @@ func (s *Server) ServerFiles(ctx context.Context, servers []api.Server) {
 			servers[i].Lacks = new(lacks.Count())
 		}
 	}
+}
+
+// A new leader first asks the servers for their files after surveyFirst, when it has heard from them, and then at
+// intervals of surveyEvery.
+const surveyFirst, surveyEvery = 5 * time.Second, time.Minute
+
+// watchFiles finds lost backups and incomplete servers while this server leads. It only informs: nothing is stored or
+// deleted because of what it finds.
+func (s *Server) watchFiles(ctx context.Context) error {
+	defer s.files.Store(nil)
+	var survey members.Survey
+	for wait := surveyFirst; term.Sleep(ctx, wait); wait = surveyEvery {
+		servers, err := s.Servers()
+		if err != nil {
+			return err
+		}
+		survey = survey.Next(members.Rack{Servers: servers, Lacks: s.askLacks(ctx, servers, removeFilesMax)}, time.Now())
+		lost, err := s.lostBackups(ctx, survey.Lost)
+		if err != nil {
+			s.cfg.Log.Debug("could not check the backups of volumes", "err", err)
+			lost = s.knownFiles().Lost
+		}
+		s.files.Store(&troubles.Files{Lost: lost, Behind: survey.Behind})
+	}
+	return nil
+}
+
+// knownFiles returns what watchFiles has found.
+func (s *Server) knownFiles() troubles.Files {
+	if found := s.files.Load(); found != nil {
+		return *found
+	}
+	return troubles.Files{}
+}
+
+// lostBackups returns the backups that cannot be restored any more, given the files that no server has.
+func (s *Server) lostBackups(ctx context.Context, nowhere []string) (troubles.LostBackups, error) {
+	v, lost := s.store.View(), troubles.LostBackups{}
+	nowhere = slices.Sorted(slices.Values(nowhere))
+	for b := range v.AllBackups() {
+		// A restored rack may find a dump in the folder of the rack before it, until its upload has looked there.
+		inherited := len(v.DumpFolders()) > 1 && !api.ReasonNoCopyLeft.Explains(b.StoreReason, b.StoreProblem)
+		if _, missing := slices.BinarySearch(nowhere, b.Digest); missing && b.Elsewhere == "" && !inherited {
+			lost[b.ID] = true
+		}
+	}
+	for a := range v.Apps() {
+		for _, record := range v.Volumes(a.Name) {
+			ids, err := volumes.LostBackups(ctx, s.vault, record)
+			if err != nil {
+				return nil, err
+			}
+			for _, id := range ids {
+				lost[id] = true
+			}
+		}
+	}
+	return lost, nil
 }
 
 // askLacks returns the files that each server lacks, for the servers that answer in time.

@@ -59,6 +59,7 @@ import (
 	"slipway/server/peers/raftlink"
 	"slipway/server/secrets"
 	"slipway/server/steps"
+	"slipway/server/troubles"
 )
 
 // Config configures a Server.
@@ -177,6 +178,8 @@ type Server struct {
 	seen   map[string]serverHealth // servers, by ID
 	// removing is held while a server is being removed.
 	removing sync.Mutex
+	// files is the result of the last round of watchFiles. It is nil unless this server leads.
+	files atomic.Pointer[troubles.Files]
 
 	dispatch *dispatch.Server
 	answers  canaryAnswers
@@ -347,6 +350,7 @@ func (s *Server) newControl() *control.Server {
 		AWSNumber:        s.aws().Number,
 		AWSValues:        s.aws().Values,
 		Panics:           s.knownPanics,
+		Files:            s.knownFiles,
 		Seen:             s.sighting,
 		TestChannel:      s.testChannel,
 		Domains:          s.domainProver(),

@@ -38,6 +38,9 @@ func (s *Server) ListResources(ctx context.Context, r *pb.AppRequest) ([]api.Res
 	}
 	for i := range m.Resources {
 		info := resourceInfo(v, a, &m.Resources[i])
+		if info.Backup != nil {
+			info.Backup = s.troubles.Files().Lost.Dump(info.Backup)
+		}
 		info.Version = s.exactVersion(ctx, v, release.ID, &info)
 		if err := s.renewInfo(v, a, &info); err != nil {
 			return nil, err

@@ -16,7 +16,7 @@ const backupAge = 30 * time.Hour
 func (s *search) backups(a *api.App) {
 	for k, proved := range backups.LastVerifiedOf(s.v, a) {
 		name := string(k.Service.Resource())
-		all := s.v.Backups(a.Name, k.Service)
+		all := s.Files.Lost.Dumps(s.v.Backups(a.Name, k.Service))
 		last, good := lastBackups(all, s.Now)
 		refused := s.refusedByBucket(last, all)
 		t := api.Trouble{Kind: api.TroubleBackup, App: a.Name, Object: name,

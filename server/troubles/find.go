@@ -9,6 +9,7 @@ import (
 	"slipway/raftstore/state"
 	"slipway/server/steps/autoscale"
 	"slipway/server/steps/certificates"
+	"slipway/server/steps/members"
 )
 
 // Input is what Find cannot read from the state.
@@ -21,6 +22,8 @@ type Input struct {
 	Servers []api.Server
 	// Panics has the recovered panics of each server, by ID.
 	Panics map[string]Panics
+	// Files is what the leader has learned about the files on the servers.
+	Files Files
 	// Drains is what the nodes report about the drains; see NoteDrains.
 	Drains []Drain
 	// Failing has the routes whose requests fail; see JudgeRequests.
@@ -37,9 +40,16 @@ type Input struct {
 	Memo *Memo
 }
 
+// Files says which backups are lost, and which servers lack files that others have.
+type Files struct {
+	Lost   LostBackups
+	Behind map[string]members.Backlog // by server ID
+}
+
 // ofRack has the kinds whose troubles belong to no app.
 var ofRack = []func(*search){
 	(*search).servers,
+	(*search).incompleteServers,
 	(*search).panics,
 	(*search).nodes,
 	(*search).paths,

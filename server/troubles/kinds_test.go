@@ -9,6 +9,7 @@ import (
 	"slipway/api/pools"
 	"slipway/internal/condition"
 	"slipway/raftstore/state"
+	"slipway/server/steps/members"
 	"slipway/server/troubles"
 )
 
@@ -35,6 +36,19 @@ func TestServerIsAway(t *testing.T) {
 	r.says(r.want("server/s3 away")[0], "2 of 3 voting servers are responding", "slipway rack servers remove s3")
 	r.in.Servers[2].Status = "alive"
 	r.want()
+}
+
+func TestServerStaysIncomplete(t *testing.T) {
+	r := running(t)
+	servers(r, "s1", "s2")
+	backlog := members.Backlog{Files: members.Lacks{Images: []string{"shop@1"}}, Since: r.Now()}
+	r.in.Files.Behind = map[string]members.Backlog{"s2": backlog}
+	r.do("run 29m")
+	r.want()
+	r.do("run 2m")
+	r.says(r.want("server/s2 incomplete")[0], "1 image", "slipway rack servers")
+	r.in.Servers[1].Status = "silent"
+	r.want("server/s2 away")
 }
 
 func TestAgentHasFailed(t *testing.T) {

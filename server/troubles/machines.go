@@ -40,6 +40,30 @@ func (s *search) servers() {
 	}
 }
 
+// backlogMax is how long a server may receive none of the files that it lacks. One large file can take minutes.
+const backlogMax = 30 * time.Minute
+
+// incompleteServers finds the servers that have stopped catching up with the files of the others.
+func (s *search) incompleteServers() {
+	for _, one := range s.Servers {
+		backlog, behind := s.Files.Behind[one.ID]
+		if !behind || one.Status != "alive" || s.Now.Sub(backlog.Since) < backlogMax {
+			continue
+		}
+		if s.Now.Sub(s.Panics[one.ID].Last) < panicShown { // that trouble has the same key, and may be the cause
+			continue
+		}
+		s.add(api.Trouble{
+			Kind: api.TroubleServer, Object: one.ID, State: "incomplete", Since: backlog.Since,
+			Summary:  "server " + one.Called() + " lacks files that other servers have",
+			Evidence: []string{fmt.Sprintf("it has been waiting for %s since %s", backlog.Files.Count(), stamp(backlog.Since))},
+			Next:     []string{command("", "rack", "servers"), diskCommand},
+			Advice: "The rack keeps trying to copy them. Check that the server has free disk space, and that it can reach " +
+				"the other servers.",
+		})
+	}
+}
+
 // lostMachine returns the key of the trouble of the node with a host name, if that is away; otherwise "".
 func (s *search) lostMachine(name string) string {
 	for n := range s.v.Nodes() {

@@ -14,7 +14,7 @@ import (
 func (s *search) volumeBackups(a *api.App) {
 	for r := range backups.NightlyVolumes(s.v, a) {
 		name, since := s.v.VolumeName(r), r.Current.Created
-		last, good := lastVolumeBackups(r)
+		last, good := lastVolumeBackups(s.Files.Lost.Volume(r))
 		newest := noProvedBackup
 		if good != nil {
 			since, newest = good.Created, newestProved(good.ID, good.Created)

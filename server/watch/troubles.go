@@ -49,9 +49,18 @@ func (w *memory) setDrains(drains []troubles.Drain) {
 	w.drains = drains
 }
 
+// Files returns what the leader has learned about the files on the servers.
+func (wt *Watcher) Files() troubles.Files {
+	if wt.cfg.Files == nil {
+		return troubles.Files{}
+	}
+	return wt.cfg.Files()
+}
+
 // Find returns what is wrong now with an app, or with everything if app is "". Only the leader knows that.
 func (wt *Watcher) Find(v *state.View, app api.AppName) ([]api.Trouble, error) {
 	in := troubles.Input{Now: wt.cfg.Now(), App: app, Login: troubles.LoginOutage(wt.cfg.Issuers.Outage())}
+	in.Files = wt.Files()
 	if wt.cfg.Members != nil && app == "" {
 		var err error
 		if in.Servers, err = wt.cfg.Members.Servers(); err != nil {

@@ -29,6 +29,7 @@ type Config struct {
 	Members interface{ Servers() ([]api.Server, error) }
 	Disks   interface{ Findings() troubles.Disks }
 	Panics  func() map[string]troubles.Panics
+	Files   func() troubles.Files
 	Seen    func(name string) troubles.Sighting
 }
 

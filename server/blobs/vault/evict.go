@@ -47,7 +47,7 @@ func (e entry) compare(o entry) int {
 // fileOf describes an entry that is not removed. The caller has the lock.
 func (s *Store) fileOf(e entry) File {
 	f := File{Name: e.Name, Size: api.Bytes(e.Size), InBucket: s.mirror.holds(e.id), Evicted: e.Evicted,
-		Deferred: s.mirror.defers(e.id)}
+		Deferred: s.mirror.defers(e.id), Lost: !s.lost[e.id].IsZero()}
 	if e.Evicted {
 		f.Size, f.Gone = 0, s.mirror != nil && (s.mirror.listed || s.mirror.problem != nil) && !f.InBucket
 	}

@@ -33,6 +33,8 @@ type File struct {
 	Deferred bool
 	// Evicted means that the servers have only its name, and Gone that the bucket lacks it or cannot be listed.
 	Evicted, Gone bool
+	// Lost means that every server and the bucket have answered, and none has an intact copy.
+	Lost bool
 }
 
 // Config configures a Store. With only Dir, it is the vault of a single server without a bucket.

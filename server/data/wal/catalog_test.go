@@ -107,6 +107,16 @@ func hours(windows []api.Window) string {
 
 func archived() *listing { return new(listing).begin() }
 
+func TestALostBaseBackupIsNotInTheSummary(t *testing.T) {
+	files := archived().days(1, proved).sorted()
+	for i := range files {
+		files[i].Lost = strings.HasSuffix(files[i].Name, "."+baseData)
+	}
+	if a := (archive{folder: "f"}).summary(files, nil, epoch); a.Base != nil || len(a.Windows) > 0 || !a.Shortened.IsZero() {
+		t.Errorf("%+v", a)
+	}
+}
+
 func TestWindows(t *testing.T) {
 	bucketAway := archived().days(1, proved)
 	bucketAway.local = true

@@ -179,6 +179,7 @@ func (k *keeper) complete(a *api.Archive) {
 // summary returns what follows from the files of an archive and from its last summary, which may be nil.
 func (a archive) summary(files []vault.File, old *api.Archive, now time.Time) api.Archive {
 	old = cmp.Or(old, &api.Archive{})
+	files = slices.DeleteFunc(slices.Clone(files), func(f vault.File) bool { return f.Lost })
 	s, untrimmed := summarise(a.folder, files), parseCatalog(a.folder, files)
 	s.Marks, s.Replaced, s.Through = old.Marks, old.Replaced, later(s.Through, old.Through)
 	s.Outdated = untrimmed.outdated(old.Replaced)

@@ -1,4 +1,4 @@
-// Package members decides whether a server may leave the rack.
+// Package members decides whether a server may leave the rack, and which files the servers lack or have lost.
 //
 // The rack never removes a server by itself. A removal cannot be undone, and silence does not show whether a machine is
 // gone or only being repaired.
@@ -84,19 +84,7 @@ func keepsMajority(leaving *api.Server, rest []api.Server) error {
 
 // keepsFiles counts only the servers that have reported. A file that the leaving server lacks too is already lost.
 func (r Rack) keepsFiles(leaving *api.Server, rest []api.Server) error {
-	var nowhere Lacks
-	reports := 0
-	for _, s := range rest {
-		lacks, reported := r.Lacks[s.ID]
-		if !reported {
-			continue
-		}
-		if reports > 0 {
-			lacks = lacks.keep(nowhere, true)
-		}
-		nowhere = lacks
-		reports++
-	}
+	nowhere, reports := r.lackedByAll(rest)
 	force := "slipway rack servers remove " + leaving.Called() + " --force"
 	own, responds := r.Lacks[leaving.ID]
 	switch lost := nowhere.keep(own, false).Count(); {
