@@ -36,7 +36,7 @@ func TestTheWrongServerIsNotRemoved(t *testing.T) {
 	awaitServers(t, rack, "a silent server", func(servers []api.Server) bool {
 		return slices.ContainsFunc(servers, func(s api.Server) bool { return s.Status == "silent" && s.Lacks == nil })
 	})
-	if err := rack.RemoveServer(t.Context(), living); err == nil || !strings.Contains(err.Error(), "lose its majority") {
+	if err := rack.RemoveServer(t.Context(), living); err == nil || !strings.Contains(err.Error(), "lose their majority") {
 		t.Fatalf("removing a living server: %v", err)
 	}
 	if err := rack.RemoveServer(t.Context(), dead); err != nil {

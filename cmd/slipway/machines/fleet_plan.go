@@ -9,6 +9,7 @@ import (
 
 	"slipway/api"
 	"slipway/cmd/slipway/shell"
+	"slipway/internal/quorum"
 )
 
 // sshLabel is the label of a node that says how ssh reaches it.
@@ -139,26 +140,18 @@ func (all fleet) next(due func(member) bool) (member, bool) {
 	return slices.MinFunc(left, func(a, b member) int { return cmp.Compare(rank(a), rank(b)) }), true
 }
 
-// mayStop returns an error if the servers would lose their majority without a machine. One or two voters always do, so
-// they may stop while all of them answer.
+// mayStop returns an error if the servers would lose their majority without a machine.
 func (all fleet) mayStop(m member) error {
-	if !m.votes() {
+	if m.server == nil {
 		return nil
 	}
-	voters := count(all, func(o member) bool { return o.server != nil && o.server.Voter })
-	alive := count(all, member.votes)
-	if alive-1 > voters/2 || voters <= 2 && alive == voters {
-		return nil
-	}
-	var silent []string
+	var servers []api.Server
 	for _, o := range all {
-		if o.server != nil && o.server.Voter && !o.votes() {
-			silent = append(silent, o.server.Called())
+		if o.server != nil {
+			servers = append(servers, *o.server)
 		}
 	}
-	return api.Errorf(api.CodeConflict, "without %s, the servers would lose their majority, because there is no answer "+
-		"from %s; start what is off, or remove what is gone for good: slipway rack servers remove %s", m.name(),
-		strings.Join(silent, " and "), silent[0])
+	return quorum.MayStop(servers, m.server)
 }
 
 // Reach says which machines of a rack to leave out, and how ssh reaches the others.

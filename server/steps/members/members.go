@@ -6,9 +6,9 @@ package members
 
 import (
 	"slices"
-	"strings"
 
 	"slipway/api"
+	"slipway/internal/quorum"
 )
 
 // Lacks names the files that the rack needs and one server does not have.
@@ -57,29 +57,10 @@ func (r Rack) MayLeave(id string, force bool) error {
 	if force {
 		return nil
 	}
-	if err := keepsMajority(leaving, rest); err != nil {
+	if err := quorum.MayRemove(r.Servers, leaving); err != nil {
 		return err
 	}
 	return r.keepsFiles(leaving, rest)
-}
-
-func keepsMajority(leaving *api.Server, rest []api.Server) error {
-	voters := 0
-	var silent []string
-	for _, s := range rest {
-		if s.Voter {
-			voters++
-		}
-		if s.Voter && s.Status != "alive" {
-			silent = append(silent, s.Called())
-		}
-	}
-	if 2*len(silent) < voters {
-		return nil
-	}
-	return api.Errorf(api.CodeConflict, "without server %s, the rack would lose its majority, because there is no "+
-		"answer from %s; start what is off, or first remove what is gone for good: slipway rack servers remove %s",
-		leaving.Called(), strings.Join(silent, " and "), silent[0])
 }
 
 // keepsFiles counts only the servers that have reported. A file that the leaving server lacks too is already lost.
