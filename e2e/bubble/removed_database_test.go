@@ -54,3 +54,20 @@ func TestARemovedDatabaseRunsUntilAOneOffEnds(t *testing.T) {
 		}
 	})
 }
+
+func TestAJobIsNotRetriedWithoutItsDatabase(t *testing.T) {
+	withLedger(t, 1, func(s *ledgerApp) {
+		j, err := s.RunJob(s.ctx, "shop", api.JobRequest{Name: "long"})
+		s.must(nil, err)
+		cancel := func() {
+			s.must(s.CancelJob(s.ctx, "shop", j.ID))
+			s.jobEnds(j.ID, api.JobCancelled)
+		}
+		cancel()
+		s.must(s.RetryJob(s.ctx, "shop", j.ID))
+		cancel()
+		s.removeDatabase()
+		s.databaseEnds()
+		s.fails(api.CodeConflict, "uses resource usual")(s.RetryJob(s.ctx, "shop", j.ID))
+	})
+}

@@ -98,11 +98,37 @@ func (s *Server) CancelJob(ctx context.Context, r *pb.ObjectRequest) (*api.JobIn
 
 // RetryJob runs the tasks of a job again that have not succeeded.
 func (s *Server) RetryJob(ctx context.Context, r *pb.ObjectRequest) (*api.JobInfo, error) {
-	_, a, j, err := s.readJob(ctx, r.GetApp(), r.GetId())
+	v, a, j, err := s.readJob(ctx, r.GetApp(), r.GetId())
 	if err != nil {
 		return nil, err
 	}
+	if gone := removedResource(v, a, j); gone != "" && j.Status.Ended() && j.Status != api.JobSucceeded {
+		return nil, api.Errorf(api.CodeConflict, "job %s uses resource %s, which app %s no longer runs; a retry keeps the "+
+			"job's release, so start a new job instead: slipway jobs run", j.ID, gone, a.Name)
+	}
 	return s.changeJob(ctx, s.request(ctx, r.GetRequestId()), a, j.ID, state.RetryJob{Job: j.ID})
+}
+
+// removedResource returns a resource that a job links to or depends on, and that a later release has removed. It returns
+// "" if there is none. A removed resource that still runs for other work does not count, because the job would keep it.
+func removedResource(v *state.View, a *api.App, j *state.Job) api.ResourceName {
+	var used []api.ServiceName
+	for _, link := range j.Runs.Resources {
+		used = append(used, j.Runs.LinkedService(link))
+	}
+	for _, d := range j.Runs.DependsOn {
+		used = append(used, d.Service)
+	}
+	for _, name := range used {
+		spec, had := v.Spec(j.Release, name)
+		_, has := v.Spec(v.TargetRelease(a), name)
+		service, known := v.Service(api.ServiceKey{App: a.Name, Service: name})
+		runs := known && slices.ContainsFunc(service.Want, func(w api.Want) bool { return w.Count > 0 })
+		if had && spec.Resource != "" && !has && !runs {
+			return spec.ResourceName()
+		}
+	}
+	return ""
 }
 
 // changeJob proposes a command, and describes its job then. id is "" if the command returns it.
