@@ -16,6 +16,9 @@ func (s *search) advice(r *reasons) string {
 	switch {
 	case !lacks("memory") && !lacks("cpu") && !lacks("disk"):
 		return ""
+	case s.behind == forOneOff, s.behind == forTimer:
+		return fmt.Sprintf("it starts after another %s, or when you add a node; "+
+			"find one that hangs with slipway ps, and end it with slipway ps stop", s.behind)
 	case s.behind != "":
 		return fmt.Sprintf("it starts after another %s, or when you add a node", s.behind)
 	case s.q.overlaps:
