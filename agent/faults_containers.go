@@ -62,8 +62,12 @@ func (n *Node) runProbe(ctx context.Context) (hostprobe.Results, error) {
 	if n.agent.cannotProbe() {
 		return nil, errUntested
 	}
+	before := hostprobe.ReadCPUTimes()
 	results, err := hostprobe.Run(ctx, hostprobe.Config{Engine: n.agent.cfg.Runtime, UserNamespace: n.users != nil,
 		Volume: filepath.Join(n.agent.cfg.Dir, "probe"), Network: n.probeNetwork(ctx)})
+	if ctx.Err() == nil && hostprobe.Hung(err, before, hostprobe.ReadCPUTimes()) {
+		results, err = hostprobe.Results{{Step: hostprobe.Start, Err: hostprobe.ErrTimeout}}, nil
+	}
 	if err != nil {
 		n.agent.log.Debug("probe container has no result", "err", err)
 		return nil, err

@@ -24,6 +24,9 @@ const ID api.ProcessID = "slipway-probe"
 // runMax is how long a run may take. A machine that needs longer may only be busy, so that is not a failure.
 const runMax = time.Minute
 
+// ErrTimeout is in the error of a run that has not finished in time.
+var ErrTimeout = errors.New("the container runtime has not responded in time")
+
 // Step is one thing that the probe tries.
 type Step string
 
@@ -85,7 +88,7 @@ func Run(ctx context.Context, c Config) (Results, error) {
 	results, err := c.run(ctx)
 	switch code := api.CodeOf(err); {
 	case ctx.Err() != nil:
-		return nil, fmt.Errorf("the probe was interrupted, or took more than %s", runMax)
+		return nil, fmt.Errorf("the probe was interrupted, or took more than %s: %w", runMax, ErrTimeout)
 	case code == api.CodeUnavailable, code == api.CodeExhausted:
 		return nil, err
 	case err != nil:
@@ -193,7 +196,7 @@ func (c *Config) remove(ctx context.Context) error {
 		err = errors.Join(err, c.Network.remove(ctx))
 	}
 	if err != nil && ctx.Err() != nil {
-		return api.Errorf(api.CodeUnavailable, "remove the last probe: %w", err)
+		return api.Errorf(api.CodeUnavailable, "remove the last probe: %v: %w", err, ErrTimeout)
 	}
 	return err
 }
