@@ -139,11 +139,16 @@ func (p *pass) unhealthy(q *api.Process, t *failureCounts) *api.Failure {
 		return nil
 	}
 	if o.Health == api.HealthUnhealthy {
-		patience := max(bootMax, spec.ProgressDeadline)
+		patience := p.bootPatience(q, spec)
 		until, boots := p.in.Since(o.Started, q.Created, heard).Add(patience), q.ReadyAt.IsZero() && isStarting(o, spec)
 		if boots && p.in.Now.Before(until) {
 			p.wake = steps.Sooner(p.wake, until)
 			return nil
+		}
+		if boots && listensElsewhere(o, spec) {
+			return newFailure(q, fmt.Sprintf("%s is not healthy after %s: %s; it listens only on %s, so correct its port or "+
+				"address, or raise health.grace if it is still starting", q.Service, patience, o.Message,
+				strings.Join(o.Sockets.All(), ", ")))
 		}
 		if boots {
 			return newFailure(q, fmt.Sprintf("%s is not healthy after %s: %s; if it needs longer to start, raise health.grace",
@@ -173,6 +178,46 @@ func (p *pass) unhealthy(q *api.Process, t *failureCounts) *api.Failure {
 
 // bootMax is how long a copy may take until its first healthy answer, if it seems to be still starting.
 const bootMax = 5 * time.Minute
+
+// elsewhereMin is how long a copy may listen only on other addresses while its service is down.
+const elsewhereMin = time.Minute
+
+// bootPatience returns how long a copy may take until its first healthy answer. If it listens elsewhere, and the old
+// copy had to stop first, waiting is an outage that a rollback would end. Then it gets twice the time that the old copy
+// needed, on top of elsewhereMin. A database gets the full time, because it may be converting its data.
+func (p *pass) bootPatience(q *api.Process, spec *api.ServiceSpec) time.Duration {
+	if spec.ProgressDeadline == 0 && spec.Resource == "" && listensElsewhere(&q.Observed, spec) {
+		if took, ok := p.stoppedFor(q); ok {
+			return min(bootMax, elsewhereMin+2*took.Round(time.Second))
+		}
+	}
+	return max(bootMax, spec.ProgressDeadline)
+}
+
+// listensElsewhere reports whether a copy has opened sockets, but not the one that its health check needs.
+func listensElsewhere(o *api.ProcessStatus, spec *api.ServiceSpec) bool {
+	port := cmp.Or(spec.Health.Port, spec.Port.Number)
+	return port != 0 && o.Probe != nil && o.Probe.Status == 0 && len(o.Sockets.All()) > 0 && !isOpen(o, port)
+}
+
+// stoppedFor reports whether the service of a new copy is down because the rack has stopped the copies of the active
+// release. took is the longest time that one of those needed to become healthy.
+func (p *pass) stoppedFor(q *api.Process) (took time.Duration, ok bool) {
+	if p.app.Release == "" || p.v.SameProcesses(q.Release, p.app.Release, q.Service) {
+		return 0, false
+	}
+	for old := range p.v.ProcessesOf(q.Key()) {
+		switch o := &old.Observed; {
+		case old.Kind != api.KindService:
+		case old.Live() && p.worthKeeping(old):
+			return 0, false
+		case old.Desired != api.DesiredRun && !old.ReadyAt.IsZero() &&
+			p.v.SameProcesses(old.Release, p.app.Release, q.Service):
+			took, ok = max(took, o.Healthy.Sub(o.Started)), true
+		}
+	}
+	return took, ok
+}
 
 // isStarting reports whether a copy may still be starting: its port is closed or does not answer, or it answers that it
 // is not ready. Other sockets prove nothing, because many programs first open a metrics port, or run their setup on
