@@ -77,7 +77,7 @@ func (p *pass) brokenPaths(n *api.Node) *api.NodeCondition {
 	}
 	c := &api.NodeCondition{Part: api.NodeNetwork, Reason: condition.Broken, Message: end.example}
 	switch {
-	case p.paths.blames(n.ID) && p.hasDatabase(n):
+	case p.paths.blames(n.ID) && p.hasIrreplaceable(n):
 		c.Effect = api.NodeEffectAvoid
 	case p.paths.blames(n.ID):
 		c.Effect = api.NodeEffectEvacuate
@@ -93,11 +93,38 @@ func (p *pass) hasRetested(node api.NodeID) bool {
 	return ok && (len(n.Outages) == 0 || p.reached(n.Since.Add(retestMax)))
 }
 
-// hasDatabase reports whether a database serves on a node. If other nodes do not reach it, the copies beside it are the
-// only ones of its app that work, so they must keep their place and their visitors.
-func (p *pass) hasDatabase(n *api.Node) bool {
+// hasIrreplaceable reports whether a node has a database, or a service's only copy, that cannot move. If other nodes do
+// not reach the node, only its own router and the copies on it can use that process. So those copies must keep their
+// place, and the router its visitors.
+func (p *pass) hasIrreplaceable(n *api.Node) bool {
 	for q := range p.v.ProcessesOn(n.ID) {
-		if spec, ok := p.v.Spec(q.Release, q.Service); ok && q.HoldsSlot() && spec.Resource != "" && spec.Pinned() {
+		spec, ok := p.v.Spec(q.Release, q.Service)
+		if !ok || q.Kind != api.KindService && spec.Resource == "" || !q.HoldsSlot() || spec.Agent {
+			continue
+		}
+		if spec.Resource != "" && spec.Pinned() || p.isBound(n, spec) && !p.hasCopyElsewhere(q) {
+			return true
+		}
+	}
+	return false
+}
+
+// isBound reports whether a volume or its constraints keep a service's copy on a node.
+func (p *pass) isBound(n *api.Node, spec *api.ServiceSpec) bool {
+	if spec.Pinned() {
+		return true
+	}
+	for other := range p.v.Nodes() {
+		if other.ID != n.ID && spec.Suits(other) && other.Runs(spec.Platforms) {
+			return false
+		}
+	}
+	return true
+}
+
+func (p *pass) hasCopyElsewhere(q *api.Process) bool {
+	for other := range p.v.LiveOf(q.Key()) {
+		if other.HoldsSlot() && other.Node != "" && other.Node != q.Node {
 			return true
 		}
 	}
