@@ -53,6 +53,8 @@ type JobSpec struct {
 	Deadline time.Duration `json:"deadline,omitzero" since:"12"`
 	Drain    time.Duration `json:"drain,omitzero" since:"12"`
 	Queue    QueueName     `json:"queue,omitzero" since:"12"`
+	// LostAfter is how long the rack waits for a silent node before it gives up a task there.
+	LostAfter time.Duration `json:"lost_after,omitzero" since:"15"`
 	// These replace what the service has.
 	CPU    MilliCPU `json:"cpu,omitzero" since:"12"`
 	Memory Bytes    `json:"memory,omitzero" since:"12"`

@@ -14,6 +14,8 @@ type Risk struct {
 	Rack RackFate `json:"rack"`
 	// Down are the services that would have no ready copy.
 	Down []Outage `json:"down"`
+	// Leased names the singletons and timer runs that stop when their leases expire, if the loss leaves no leader.
+	Leased []string `json:"leased,omitempty"`
 	// Unplaced are the copies that no other node would take. Unchecked means that this was not calculated, because the
 	// rack has too many nodes.
 	Unplaced  []Unplaced `json:"unplaced"`

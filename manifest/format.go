@@ -23,6 +23,7 @@ const (
 	formatRenames     = 14 // data follows a renamed resource, service or volume
 	formatDenylist    = 15 // routers refuse the clients on a denylist
 	formatNoRoutes    = 15 // routers can be kept from recording paths
+	formatLostAfter   = 15 // a job says how long to wait for a silent node
 )
 
 // unsupported is what the format of a rack does not support yet.

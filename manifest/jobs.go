@@ -80,6 +80,11 @@ func (l *loader) job(f tree.Field) Job {
 		CPU: api.MilliCPU(n.Get("cpu").Number(0)), Memory: api.Bytes(n.Get("memory").Number(0)) * api.MiB,
 		GPUs: n.Get("gpu").Number(0), Pool: api.PoolName(n.Get("pool").String("")),
 	}
+	spec.LostAfter = n.Get("lostAfter").Seconds(0)
+	if format := l.options.Format; spec.LostAfter > 0 && format != 0 && format < formatLostAfter {
+		l.Problem(n.Get("lostAfter"), "job %s: lostAfter needs a newer format of the rack", tree.Short(f.Name)).
+			Hint("finish its upgrade: slipway rack upgrade --finish")
+	}
 	if most := n.Get("maxFailed"); most != nil {
 		spec.MaxFailed = new(most.Number(0))
 	}

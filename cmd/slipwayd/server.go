@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"net"
@@ -146,7 +147,7 @@ func serverCommand() *cobra.Command {
 			}()
 			disk.Log = config.Log
 			return while(own.run, func() error {
-				return while(disk.Watch, func() error { return s.Run(cmd.Context()) })
+				return while(disk.Watch, func() error { return runServer(cmd.Context(), s) })
 			})
 		},
 	}
@@ -237,4 +238,16 @@ func (f *serverFlags) config(log *slog.Logger) server.Config {
 func exitNow(err error) {
 	fmt.Fprintln(os.Stderr, "slipwayd:", err)
 	os.Exit(1)
+}
+
+// runServer runs a server until ctx ends, and then until the server is prepared to stop.
+func runServer(ctx context.Context, s *server.Server) error {
+	running, stop := context.WithCancel(context.WithoutCancel(ctx))
+	defer stop()
+	detach := context.AfterFunc(ctx, func() {
+		s.PrepareStop(running)
+		stop()
+	})
+	defer detach()
+	return s.Run(running)
 }

@@ -65,6 +65,8 @@ type machine struct {
 type line struct {
 	mu  sync.Mutex
 	cut chan struct{} // closed when the pause ends; nil without a pause
+	// refused breaks every connection on which the machine sends something.
+	refused atomic.Bool
 }
 
 // pause holds back what the machine sends for a while, without closing any connection.
@@ -98,6 +100,9 @@ type lineConn struct {
 
 // Write waits until the line is no longer paused.
 func (c lineConn) Write(b []byte) (int, error) {
+	if c.line.refused.Load() {
+		return 0, errors.Join(syscall.ECONNRESET, c.Close())
+	}
 	c.line.mu.Lock()
 	cut := c.line.cut
 	c.line.mu.Unlock()

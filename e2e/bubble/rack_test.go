@@ -46,6 +46,7 @@ type rack struct {
 	listeners map[string]listener
 
 	web        net.Listener // replaces the one in memory for HTTPS; nil in virtual time
+	server     *server.Server
 	stopServer func()
 	machines   map[string]*machine
 	cloud      *awsfake.Cloud
@@ -123,6 +124,7 @@ func (r *rack) startServer() {
 	case err := <-ended:
 		r.t.Fatalf("the server ended: %v", err)
 	}
+	r.server = s
 	r.stopServer = func() {
 		cancel()
 		if err := <-ended; err != nil {

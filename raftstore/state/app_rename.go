@@ -304,7 +304,7 @@ func (r *renaming) moveWork() {
 	}
 	for _, old := range slices.Collect(r.change.Jobs(r.from)) {
 		j := *old
-		j.App = r.to
+		j.App, j.Stranded = r.to, nil // stranded tasks run under the old name
 		r.change.eraseJob(old)
 		r.change.saveJob(j)
 	}

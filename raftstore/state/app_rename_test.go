@@ -44,6 +44,7 @@ var mayKeepOldName = map[string]string{
 	"buildsOf.Services.Allow":                            "only the list in a release opens a service",
 	"deletedApps.Builds.Services.Allow":                  "only the list in a release opens a service",
 	"jobs.Runs.Allow":                                    "only the list in a release opens a service",
+	"jobs.Stranded.App":                                  "a task is in the app of its job, and renaming that app forgets it",
 }
 
 // mention sets each app name in a value to oldName, also in optional parts. It reports whether there is any. So a field

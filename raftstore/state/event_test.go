@@ -44,6 +44,7 @@ var byMachines = []Command{
 	RecordRepairs{}, SetUnowned{}, // see testdata/repair.txt
 	ReportWireGuard{},
 	ReportPaths{}, ShutDownNode{}, SetConditions{}, MarkSilent{}, LoseProcesses{}, DisplaceCopies{}, ReinstateCopies{},
+	ExtendLeases{}, EndLeaseExtension{}, // see package e2e/bubble
 	BeginAppBackup{}, DropAppBackup{}, BeginAppRestore{}, // see app_backup_test.go
 	BeginVolumeBackup{}, EndVolumeBackup{}, DropVolumeBackup{}, BeginFileRestore{}, StartFileRestore{}, PauseFileRestore{},
 	EndFileRestore{}, BeginMove{}, StartMove{}, PauseMove{}, EndMove{}, // see package server/data/volumes

@@ -261,6 +261,7 @@ func (c *change) settleJob(j *Job) {
 		j.Status, j.Cause = api.JobFailed, j.failure()
 	}
 	j.Ended, j.Result, j.Wait = c.at, "", api.JobWait{}
+	j.Stranded = nil
 	c.indexJob(j, true)
 	c.event("job."+string(j.Status), j.App, string(j.ID), j.Cause)
 	for _, id := range slices.Collect(table.Values(c.jobsAfter, string(j.ID))) {

@@ -59,6 +59,9 @@ type Job struct {
 	// Work is equal for jobs that were given the same command, image and variables; "" if they were given none.
 	Work string `json:"work,omitzero" since:"13"`
 
+	// Stranded has the tasks that were given up on silent nodes, where they may still be running.
+	Stranded []*api.Process `json:"stranded,omitempty" since:"15"`
+
 	// The change tx may write to the record, with ownsLists to its lists of tasks, and with ownsTried to Tried.
 	tx                   uint64
 	ownsLists, ownsTried bool

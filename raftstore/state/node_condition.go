@@ -62,7 +62,8 @@ func (cmd SetConditions) apply(c *change) *api.Error {
 	}
 	if len(n.Conditions) == 0 {
 		n.Conditions = nil
-		if len(old) > 0 {
+		// Some conditions are not tested on a silent node, which is no recovery.
+		if len(old) > 0 && (n.Status == api.NodeReady || c.Format() < FormatV06) {
 			c.event("node.recovered", "", string(n.ID), n.Name)
 		}
 	}

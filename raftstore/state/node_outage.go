@@ -88,6 +88,7 @@ func (c *change) endOutage(n *api.Node) {
 			c.reinstate(p)
 		}
 	}
+	c.resumeTasks(n)
 }
 
 func (cmd LoseProcesses) apply(c *change) *api.Error {
@@ -102,6 +103,7 @@ func (cmd LoseProcesses) apply(c *change) *api.Error {
 		if p, ok := c.Process(id); ok && p.Live() && p.Node == n.ID {
 			c.loseProcess(id, cmd.Reason)
 			c.retryLost(id)
+			c.strandTask(p)
 		}
 	}
 	return nil

@@ -201,6 +201,7 @@ func (c *change) observe(p *api.Process, status api.ProcessStatus) {
 // lose marks the live processes of a node as lost, because the node cannot report them any more. Copies in spared
 // stay.
 func (c *change) lose(node api.NodeID, reason string, spared ...api.ProcessID) {
+	c.takeStranded(node) // they have ended too
 	var lost []*api.Process
 	for p := range c.ProcessesOn(node) {
 		if p.Kind != api.KindPurge { // it waits for the node

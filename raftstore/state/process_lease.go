@@ -6,6 +6,35 @@ import (
 	"slipway/api"
 )
 
+// ExtendLeases records that nodes may get leases of lease.Extended. It is committed before the first one is granted, so
+// every later leader knows of them.
+type ExtendLeases struct{}
+
+// EndLeaseExtension records that the extended leases have expired. Since is the Rack.LeasesExtended that the leader
+// saw, so the command is rejected if they have been extended again.
+type EndLeaseExtension struct{ Since time.Time }
+
+// Type names of the commands in the log.
+func (ExtendLeases) Type() string      { return "extend_leases" }
+func (EndLeaseExtension) Type() string { return "end_lease_extension" }
+
+func (ExtendLeases) apply(c *change) *api.Error {
+	r := c.rack
+	r.LeasesExtended = c.at
+	c.saveRack(r)
+	return nil
+}
+
+func (cmd EndLeaseExtension) apply(c *change) *api.Error {
+	r := c.rack
+	if !r.LeasesExtended.Equal(cmd.Since) {
+		return api.Errorf(api.CodeConflict, "the leases have been extended again in the meantime")
+	}
+	r.LeasesExtended = time.Time{}
+	c.saveRack(r)
+	return nil
+}
+
 // Exclusive reports whether a process must have ended before its successor starts on another node: it is a singleton,
 // or belongs to a timer with concurrency "forbid". Processes with volumes are not, because their successors start on
 // the same node, which keeps them apart. Nor are caches, which no client finds once they are replaced.
@@ -39,6 +68,16 @@ func (v *View) forbidsOverlap(release api.ReleaseID, name api.TimerName) bool {
 // NeedsLease reports whether a process is exclusive, and another node could take it over.
 func (v *View) NeedsLease(p *api.Process) bool {
 	return v.hasRival(p, func(*api.Node) bool { return true })
+}
+
+// Leased returns the processes that need a lease, and are on nodes that can renew it.
+func (v *View) Leased() (all []*api.Process) {
+	for p := range v.LiveProcesses() {
+		if p.Node != "" && v.NeedsLease(p) && !v.Silent(p) {
+			all = append(all, p)
+		}
+	}
+	return all
 }
 
 // hasRival reports whether a process is exclusive, and one of the nodes that count could take it over.

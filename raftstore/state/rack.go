@@ -38,6 +38,8 @@ type Rack struct {
 	Release *api.KeptRelease `json:",omitempty" since:"13"`
 	// UserNamespaces holds while Settings has none. It is "" in racks that are older than user namespaces.
 	UserNamespaces api.UserNamespaces `json:",omitzero" since:"13"`
+	// LeasesExtended is the time of the last ExtendLeases, for as long as a node may hold an extended lease.
+	LeasesExtended time.Time `json:",omitzero" since:"15"`
 }
 
 // ConfigureRack stores the rack's own settings.
@@ -60,6 +62,7 @@ func (cmd ConfigureRack) apply(c *change) *api.Error {
 	cmd.Rack.Encryption, cmd.Rack.Settings = c.rack.Encryption, c.rack.Settings
 	cmd.Rack.Former, cmd.Rack.DomainSet = c.rack.Former, c.rack.DomainSet
 	cmd.Rack.UserNamespaces, cmd.Rack.Release = c.rack.UserNamespaces, c.rack.Release
+	cmd.Rack.LeasesExtended = c.rack.LeasesExtended
 	if c.rack.DomainSet {
 		cmd.Rack.Domain = c.rack.Domain
 	} else if c.format >= FormatHeld && cmd.Rack.Domain != c.rack.Domain {

@@ -56,6 +56,9 @@ func riskOf(r *api.Risk) riskRow {
 		items = append(items, item{[]string{"bad", "warn"}[order(o.Heals)], "down", fmt.Sprintf("%s/%s", o.App, o.Service),
 			"until " + o.Until})
 	}
+	for _, name := range r.Leased {
+		items = append(items, item{"bad", "stops", name, "after a minute without a leader"})
+	}
 	for _, u := range r.Unplaced {
 		items = append(items, item{"warn", "no capacity", fmt.Sprintf("%s/%s", u.App, u.Service),
 			fmt.Sprintf("for %s: %s", count(u.Copies, "copy"), u.Why)})

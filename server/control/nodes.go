@@ -121,7 +121,11 @@ func (s *Server) RemoveNode(ctx context.Context, r *pb.NodeRequest) error {
 				record.Key(), n.Name, record.App)
 		}
 	}
-	if p := leasedOn(v, n); p != nil {
+	if p := leasedOn(v, n); p != nil && !v.Rack().LeasesExtended.IsZero() {
+		return api.Errorf(api.CodeConflict, "node %s may still be running %s, which must never run twice; its lease may "+
+			"have been extended when the server stopped, so try again %.0f minutes after the server's start",
+			n.Name, p.Key(), (lease.ExtendedWait + time.Minute/2).Minutes())
+	} else if p != nil {
 		return api.Errorf(api.CodeConflict,
 			"node %s may still be running %s, which must never run twice; try again in %.0f seconds, when its lease has ended",
 			n.Name, p.Key(), max(lease.RenewEvery, n.Outage.Since.Add(lease.Wait+time.Second).Sub(s.cfg.Now())).Seconds())

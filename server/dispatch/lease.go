@@ -3,6 +3,7 @@ package dispatch
 import (
 	"context"
 	"slices"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -29,7 +30,20 @@ func (s *Server) RenewLease(ctx context.Context, r *pb.RenewLeaseRequest) (*pb.R
 		return nil, pb.Error(err)
 	}
 	reply, err := leasesOf(v, node)
+	if err == nil && s.extending.Load() && !v.Rack().LeasesExtended.IsZero() {
+		reply.DurationMs = lease.Extended.Milliseconds()
+	}
 	return reply, pb.Error(err)
+}
+
+// GrantExtendedLeases answers renewals with extended leases from now on, and returns when every node has had time to
+// renew. state.ExtendLeases must have been committed just before, and the server must stop right afterwards.
+func (s *Server) GrantExtendedLeases(ctx context.Context) {
+	s.extending.Store(true)
+	select {
+	case <-ctx.Done():
+	case <-time.After(lease.ExtendFor):
+	}
 }
 
 // leasesOf returns the leases of a node. A database that could have standbys but has none is listed as exempt. Its node

@@ -131,6 +131,9 @@ func (s CLI) printRiskDetails(all []api.Risk) error {
 		for _, o := range r.Down {
 			line("down", "%s/%s, until %s", o.App, o.Service, o.Until)
 		}
+		for _, name := range r.Leased {
+			line("stops", "%s, after a minute without a leader", name)
+		}
 		for _, u := range r.Unplaced {
 			line("no room", "%s/%s, for %d of its copies: %s", u.App, u.Service, u.Copies, u.Why)
 		}

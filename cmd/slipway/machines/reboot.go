@@ -97,6 +97,9 @@ func (r *round) plan(ctx context.Context) (due map[string]bool, err error) {
 			}
 		}
 	}
+	if err := r.warnOfLeases(ctx, func(m member) bool { return due[m.id()] }); err != nil {
+		return nil, err
+	}
 	return due, r.Confirm(names)
 }
 

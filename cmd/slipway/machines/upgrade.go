@@ -26,6 +26,9 @@ func (o *Operator) Upgrade(ctx context.Context, reach Reach, backUp func() error
 	}
 	staged, err := o.stage(ctx, all, hosts)
 	parcels, version := staged.due, staged.version
+	if err == nil {
+		err = o.warnOfLeases(ctx, func(m member) bool { return parcels[m.id()].to != nil })
+	}
 	if err == nil && len(parcels) > 0 {
 		err = backUp()
 	}

@@ -39,9 +39,27 @@ func (t *task) writeJob() {
 	reschedules := t.number(t.setting("reschedule", "attempts"), 0, api.TriesMax, defaultReschedules)
 	job.Number("tries", min(api.TriesMax, (restarts+1)*(reschedules+1)))
 	job.Number("timeout", cmp.Or(t.seconds(t.group.get("max_run_duration"), timeoutMax, 0), timeoutMax))
+	if wait := t.lostAfter(); wait > 0 {
+		job.Number("lostAfter", max(wait, lostAfterMin))
+	}
 	if !t.writeTimers(t.job.block("periodic")) {
 		t.app.Jobs = append(t.app.Jobs, t.name)
 	}
+}
+
+// lostAfterMin is the shortest lostAfter of a manifest, in seconds.
+const lostAfterMin = 60
+
+// lostAfter returns for how many seconds Nomad waits for a disconnected node without replacing the task; 0 if it does
+// not. Otherwise it starts a replacement and keeps the better of the two later, which is close to the rack's default.
+func (t *task) lostAfter() int64 {
+	replace, wait := t.group.get("disconnect").get("replace"), t.group.get("disconnect").get("lost_after")
+	if wait == nil || t.peek(replace) != "false" {
+		return 0
+	}
+	t.group.get("disconnect").take()
+	replace.take()
+	return t.seconds(wait, timeoutMax, timeoutMax)
 }
 
 func (t *task) declareParameters() (all []string) {

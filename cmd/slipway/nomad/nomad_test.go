@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
@@ -348,4 +349,20 @@ func FuzzRead(f *testing.F) {
 			t.Errorf("%v\n%s", err, app.Manifest)
 		}
 	})
+}
+
+func TestWaitingForADisconnectedNode(t *testing.T) {
+	for disconnect, want := range map[string]time.Duration{
+		"lost_after = \"6h\"\n replace = false":    6 * time.Hour,
+		"lost_after = \"5s\"\n replace = false":    time.Minute,
+		"lost_after = \"9999h\"\n replace = false": api.TaskTimeoutMax,
+		"lost_after = \"6h\"":                      0,
+	} {
+		f := withTask("", "")
+		f.Text = strings.Replace(f.Text, `group "g" {`, "type = \"batch\"\n group \"g\" {\n disconnect {\n"+disconnect+"\n}", 1)
+		m, err := load(mustRead(t, f, given))
+		if err != nil || m.Jobs[0].Spec.LostAfter != want {
+			t.Errorf("%s: %v, %+v", disconnect, err, m)
+		}
+	}
 }

@@ -155,7 +155,7 @@ func TestAtMostOnceOnARemovedNode(t *testing.T) {
 	if b.Apply("ann", state.RemoveNode{Node: b.nodes[0].id}).Err == nil {
 		t.Fatal("a node was removed while its task had no result")
 	}
-	j := b.ends(id, 2*time.Minute, api.JobFailed)
+	j := b.ends(id, 3*time.Minute, api.JobFailed)
 	b.do(state.RemoveNode{Node: b.nodes[0].id})
 	b.Run(time.Minute)
 	if b.starts(id, 1); !j.Failures[0].Unknown {

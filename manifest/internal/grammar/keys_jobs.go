@@ -25,6 +25,7 @@ func job() Rule {
 		"timeout":     seconds(1, int(api.TaskTimeoutMax.Seconds())),
 		"deadline":    seconds(1, 365*dayMax),
 		"drain":       seconds(1, int(api.TaskTimeoutMax.Seconds())),
+		"lostAfter":   seconds(60, int(api.TaskTimeoutMax.Seconds())),
 		"queue":       matching("the name of a queue", values.Label),
 		"cpu":         amount(" of thousandths of a core", 1, cpuMax),
 		"memory":      amount(" of MB", 4, memoryMax),

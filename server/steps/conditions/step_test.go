@@ -154,3 +154,51 @@ func TestACutOffNodeWithADatabaseKeepsItsVisitors(t *testing.T) {
 		r.after(retestMax+time.Second, want)
 	}
 }
+
+func TestACutOffNodeKeepsItsVisitorsForACopyThatCannotMove(t *testing.T) {
+	volumes := []api.Volume{{Name: "data", Path: "/data"}}
+	for name, c := range map[string]struct {
+		spec   api.ServiceSpec
+		nodes  string
+		effect string
+	}{
+		"the only copy has a volume": {api.ServiceSpec{Volumes: volumes}, "c", "avoid"},
+		"the volume is elsewhere":    {api.ServiceSpec{Volumes: volumes}, "a", "evacuate"},
+		"another copy serves":        {api.ServiceSpec{Volumes: volumes}, "ca", "evacuate"},
+		"no volume":                  {api.ServiceSpec{}, "c", "evacuate"},
+		"no other node suits it":     {api.ServiceSpec{Pool: "special"}, "c", "avoid"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRack(t, "abc")
+			key := api.ServiceKey{App: "shop", Service: "store"}
+			c.spec.Name, c.spec.Scale.Count = key.Service, len(c.nodes)
+			group := api.Group{Key: key, Release: "R1"}
+			for i, node := range c.nodes {
+				group.Copies = append(group.Copies, api.Copy{ID: "p" + api.ProcessID(node), Slot: i + 1, Node: api.NodeID(node)})
+			}
+			r.Must(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{c.spec}}},
+				state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}},
+				state.SetWant{Key: key, Want: []api.Want{{Release: "R1", Count: len(c.nodes)}}},
+				state.ApplyPlan{Place: []api.Group{group}})
+			for _, accuser := range []api.NodeID{"a", "b"} {
+				r.Must(state.ReportPaths{Node: accuser, Paths: api.Paths{Broken: []api.BrokenPath{{To: "c"}}}})
+			}
+			r.after(retestMax+time.Second, "c network broken "+c.effect)
+			if leaves := len(r.View().RouteTable().DrainingNodes) > 0; leaves != (c.effect == "evacuate") {
+				t.Errorf("the node leaves the load balancer: %v", leaves)
+			}
+		})
+	}
+}
+
+func TestANodeThatFallsSilentHasNotRecovered(t *testing.T) {
+	r := newRack(t, "abc")
+	for _, accuser := range []api.NodeID{"a", "b"} {
+		r.Must(state.ReportPaths{Node: accuser, Paths: api.Paths{Broken: []api.BrokenPath{{To: "c"}}}})
+	}
+	r.after(retestMax+time.Second, "c network broken evacuate")
+	r.Must(state.MarkSilent{Node: "c", From: api.NodeReady, To: api.NodeUnreachable})
+	for _, e := range r.Must(state.SetConditions{Node: "c", Inferred: true}).Events {
+		t.Errorf("the event %s: %s", e.Type, e.Message)
+	}
+}

@@ -15,6 +15,9 @@ import (
 // seconds, and the time that the agent then needs to reconnect.
 const patience = 45 * time.Second
 
+// reachedPatience is how long work that would not be repeated is kept on a silent node that other nodes still reach.
+const reachedPatience = 15 * time.Minute
+
 // silent handles the processes of a node that is unreachable or down.
 func (p *pass) silent(n *api.Node) {
 	var moving, lost []*api.Process
@@ -62,7 +65,28 @@ func (p *pass) isLost(n *api.Node, q *api.Process) bool {
 	case q.Helps() && down: // the leader's connection to it has ended
 		return true
 	}
+	if wait := p.longerPatience(q, down); wait > 0 && !p.reached(p.in.Past(n.Outage.Since).Add(wait)) {
+		return false
+	}
 	return p.overdue(n) || p.silentFor(n, liveness.HoldMax)
+}
+
+// longerPatience returns how long to wait for the node of a process that has started, if giving the process up would
+// only discard its work, or if its job says so. It is 0 for other processes.
+func (p *pass) longerPatience(q *api.Process, down bool) time.Duration {
+	if q.Run == nil || q.Desired != api.DesiredRun || q.Observed.Started.IsZero() {
+		return 0
+	}
+	j, isTask := p.v.Job(q.Job())
+	switch {
+	case isTask && (j.Spec.LostAfter > 0 || !j.Spec.AtMostOnce):
+		return j.Spec.LostAfter
+	case q.Helps(), q.Run.Hook != "", q.Run.Author == "rack" && q.Kind == api.KindRun: // the rack waits for these
+		return 0
+	case down, q.Run.Attached: // its node stops an attached one when the user has been away for a minute
+		return liveness.HoldMax
+	}
+	return reachedPatience
 }
 
 // leaseEnded reports whether an exclusive process has certainly ended. One without a lease never does, so it is given
@@ -71,5 +95,17 @@ func (p *pass) leaseEnded(n *api.Node, q *api.Process) bool {
 	if a, ok := p.v.App(q.App); ok && !a.Deleting && slices.Contains(n.Outage.Unleased, q.ID) {
 		return false
 	}
+	if !p.v.Rack().LeasesExtended.IsZero() {
+		return false
+	}
 	return p.silentFor(n, lease.Wait)
+}
+
+// endLeaseExtension records that no node can hold an extended lease any more. The time for which the server was away
+// does not count, because its clock may have been set in the meantime.
+func (p *pass) endLeaseExtension() {
+	since := p.v.Rack().LeasesExtended
+	if !since.IsZero() && p.reached(p.in.Since(p.in.Past(since)).Add(lease.ExtendedWait)) {
+		p.cmds = append(p.cmds, state.EndLeaseExtension{Since: since})
+	}
 }

@@ -29,6 +29,7 @@ func Step(v *state.View, in steps.Input, placeable Placeable) (cmds []state.Comm
 	in.Heartbeats = nil // only some passes have them, and all must decide alike
 	p := &pass{v: v, in: in, placeable: placeable}
 	p.brake = sync.OnceValue(func() liveness.Brake { return liveness.NewBrake(v, in) })
+	p.endLeaseExtension()
 	for n := range v.Nodes() {
 		if n.Outage != nil {
 			p.silent(n)

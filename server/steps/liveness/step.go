@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/condition"
 	"slipway/raftstore/state"
 	"slipway/server/steps"
 )
@@ -136,9 +137,18 @@ func silence(n *api.Node, in steps.Input, limit, greet time.Duration) silent {
 	s := silent{in.Listening().Add(greet), searchFactor * limit}
 	if beat, ok := in.Heartbeats[n.ID]; ok && !beat.Before(in.Listening()) {
 		s.since, s.limit = beat, limit
+	} else if lostByPeers(n, in) {
+		s.limit = limit
 	}
 	if n.Since.After(s.since) && n.Since.Before(in.Now.Add(limit)) { // else a clock was far ahead
 		s.since = n.Since
 	}
 	return s
+}
+
+// lostByPeers reports whether the other nodes have stopped reaching a node since this leader began to listen. Then the
+// node is not merely looking for the leader.
+func lostByPeers(n *api.Node, in steps.Input) bool {
+	c := condition.Find(n.Conditions, api.NodeNetwork, condition.Broken)
+	return c != nil && c.Inferred && c.Effect.AtLeast(api.NodeEffectAvoid) && in.Past(c.Since).After(in.Listening())
 }

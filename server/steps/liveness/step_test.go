@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/condition"
 	"slipway/raftstore/state"
 	"slipway/raftstore/state/statetest"
 	"slipway/server/steps"
@@ -85,5 +86,29 @@ func TestReadySinceATimeThatHasNotCome(t *testing.T) {
 	in := steps.Input{Now: now, Leader: now.Add(-time.Hour), Heartbeats: map[api.NodeID]time.Time{"n1": now.Add(-SilenceMax)}}
 	if cmds, _ := Step(st.View(), in); len(cmds) != 1 {
 		t.Errorf("commands: %v", cmds)
+	}
+}
+
+// TestANewLeaderStopsWaitingForANodeThatPeersHaveLost: only a fault that began after the election counts. A node whose
+// network between processes was already broken may well be looking for the leader.
+func TestANewLeaderStopsWaitingForANodeThatPeersHaveLost(t *testing.T) {
+	for name, c := range map[string]struct {
+		found  time.Duration
+		effect api.NodeEffect
+		marked bool
+	}{
+		"lost with the old leader": {20 * time.Second, api.NodeEffectEvacuate, true},
+		"broken before":            {-time.Second, api.NodeEffectEvacuate, false},
+		"either end may be broken": {20 * time.Second, "", false},
+	} {
+		st := statetest.NewWith(t, statetest.Options{Now: t0.Add(-time.Hour)})
+		st.Must(state.RegisterNode{Node: api.Node{ID: "n1", Name: "n1", Capacity: api.Amount{CPU: 1, Memory: 1}}})
+		st.Now = t0.Add(c.found)
+		st.Must(state.SetConditions{Node: "n1", Inferred: true,
+			Conditions: api.NodeConditions{{Part: api.NodeNetwork, Reason: condition.Broken, Effect: c.effect}}})
+		cmds, _ := Step(st.View(), steps.Input{Now: t0.Add(21 * time.Second), Leader: t0})
+		if (len(cmds) > 0) != c.marked {
+			t.Errorf("%s: %+v", name, cmds)
+		}
 	}
 }

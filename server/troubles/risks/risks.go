@@ -2,6 +2,7 @@ package risks
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -29,6 +30,7 @@ const simulatedMax = 200
 func Of(r *Rack, visible func(api.AppName) bool) []api.Risk {
 	all := []api.Risk{}
 	services := slices.Collect(r.View.AllServices())
+	leased := r.View.Leased()
 	for i, p := range places(r.View, r.Servers) {
 		risk := api.Risk{Kind: p.kind, Name: p.name, Rack: r.fate(&p), Unchecked: i >= simulatedMax && len(p.nodes) > 0,
 			Nodes: []string{}, Servers: []string{}, Down: []api.Outage{}, Unplaced: []api.Unplaced{}, Data: []api.DataRisk{}}
@@ -48,7 +50,10 @@ func Of(r *Rack, visible func(api.AppName) bool) []api.Risk {
 				risk.Data = append(risk.Data, loss)
 			}
 		}
-		risk.Down = append(risk.Down, r.outages(&p, &risk)...)
+		if risk.Rack != api.RackGoesOn {
+			risk.Leased = leasedNames(r.View, leased, visible)
+		}
+		risk.Down = append(risk.Down, r.outages(&p, &risk, leased)...)
 		risk.Down = slices.DeleteFunc(risk.Down, func(o api.Outage) bool { return !visible(o.App) })
 		risk.Unplaced = slices.DeleteFunc(risk.Unplaced, func(u api.Unplaced) bool { return !visible(u.App) })
 		all = append(all, risk)
@@ -76,6 +81,24 @@ func unplaced(
 	return all
 }
 
+// leasedNames returns the sorted names of the singletons and timers that some leased processes belong to.
+func leasedNames(v *state.View, leased []*api.Process, visible func(api.AppName) bool) (names []string) {
+	for _, q := range leased {
+		j, isTask := v.Job(q.Job())
+		switch {
+		case !visible(q.App):
+		case isTask:
+			names = append(names, fmt.Sprintf("timer %s/%s", q.App, j.Timer))
+		case q.Kind == api.KindTimer:
+			names = append(names, fmt.Sprintf("timer %s/%s", q.App, q.Run.Timer))
+		default:
+			names = append(names, "singleton "+q.Key().String())
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // What ends an outage.
 const (
 	untilReplaced     = "it has started on another node"
@@ -88,13 +111,18 @@ const (
 )
 
 // outages returns the services that have a ready copy now, and would have none that works.
-func (r *Rack) outages(p *place, risk *api.Risk) (all []api.Outage) {
+func (r *Rack) outages(p *place, risk *api.Risk, leased []*api.Process) (all []api.Outage) {
 	down := map[api.ServiceKey]api.Outage{}
 	for _, n := range p.nodes {
 		for q := range r.View.ProcessesOn(n.ID) {
 			if _, known := down[q.Key()]; !known && serves(q) && !r.servesOutside(q.Key(), p) {
 				down[q.Key()] = r.outage(q.Key(), p, risk)
 			}
+		}
+	}
+	for _, q := range leased { // only a leader renews a lease
+		if risk.Rack != api.RackGoesOn && serves(q) {
+			down[q.Key()] = api.Outage{App: q.App, Service: q.Service, Until: untilRecovered}
 		}
 	}
 	for i := range r.Data { // a primary waits for its standbys until the leader lets it go on alone
