@@ -42,7 +42,7 @@ func (s CLI) jobsRunCommand() *cobra.Command {
 			"the task's exit code. For a job with several tasks, you see the progress, and\n" +
 			"the exit code is 0 only if all tasks succeeded. If any output was lost, the\n" +
 			"command prints a warning and exits with a non-zero code. The job continues even\n" +
-			"if you press Ctrl-C.\n\n" +
+			"if you press Ctrl-C. Tasks do not receive standard input.\n\n" +
 			"Each task gets the variables SLIPWAY_JOB, SLIPWAY_TASK (counting from 0),\n" +
 			"SLIPWAY_TASKS and SLIPWAY_TRY (counting from 1).",
 		Example: "  slipway jobs run resize BUCKET=photos\n  slipway jobs run --image alpine --tasks 100 -- sh -c 'echo $SLIPWAY_TASK'\n" +
@@ -166,11 +166,23 @@ func (s CLI) runJob(ctx context.Context, f *jobFlags, dir string) error {
 	if j.Existed {
 		fmt.Fprintf(s.Err, "job %s exists already with this key, created %s; nothing new runs\n", j.ID, s.Ago(j.Created))
 	}
+	if !s.warnOfInput() {
+		defer s.warnOfInput() // the program that writes to the pipe may be slow
+	}
 	if f.detach {
 		return s.Print(j, func() error { return s.Println(string(j.ID)) })
 	}
 	fmt.Fprintf(s.Err, "job %s: %s\n", j.ID, shell.Count(j.Tasks, "task"))
 	return s.waitJob(ctx, rack, j, j.Tasks == 1 && !s.JSON)
+}
+
+// warnOfInput prints a warning if data waits on standard input, and reports whether it has.
+func (s CLI) warnOfInput() bool {
+	waits := shell.InputWaits(s.In)
+	if waits {
+		fmt.Fprintln(s.Err, "WARNING: a job does not receive standard input; to pipe data into a command, use: slipway run")
+	}
+	return waits
 }
 
 // waitJob shows the progress of a job, and perhaps its output, until it has ended. Its error has the exit code.
