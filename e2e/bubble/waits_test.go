@@ -1,12 +1,15 @@
 package bubble
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"slipway/agent"
 	"slipway/api"
 	"slipway/api/client"
 	identity "slipway/api/machine"
@@ -60,6 +63,7 @@ func TestCommandsGiveUpWhenTheOnlyNodeIsDown(t *testing.T) {
 		wait(5 * time.Minute)
 
 		for _, c := range []struct{ line, then string }{
+			{"apps wait shop", "slipway status"},
 			{"deploy " + source + " -a blog", "will not start later"},
 			{"deploy --image nginx --port 80 -a site", "will not start later"},
 			{"run web --timeout 20 -a shop -- exit 0", "will not run"},
@@ -88,6 +92,7 @@ func TestCommandsOutlastAReboot(t *testing.T) {
 		succeeded(r, r.deploy("shop", manifest(1, "")))
 		for _, line := range []string{
 			"deploy --image nginx --port 80 -a site", "scale web --count 2 -a shop", "run web -a shop -- exit 0",
+			"apps wait shop",
 		} {
 			r.machines["n1"].powerOff()
 			wait(time.Minute)
@@ -158,5 +163,26 @@ func TestAServerThatCannotRenewIsATrouble(t *testing.T) {
 		if list, err := r.Troubles(r.ctx, ""); err != nil || len(list) > 0 {
 			r.t.Errorf("after the renewal: %+v, %v", list, err)
 		}
+	})
+}
+
+func TestADeploymentNamesTheRouterOfAStoppedAgent(t *testing.T) {
+	inBubble(t, []string{"n1", "n2"}, func(r *rack) {
+		r.types("slipway nodes cordon n2")
+		succeeded(r, r.deploy("shop", bare(1, "")))
+		m := r.machines["n2"]
+		m.stop()
+		m.removed.Store(true) // its router keeps its last table beyond the drain time
+		ctx, cancel := context.WithCancel(r.ctx)
+		conn := m.dial()
+		var standIn sync.WaitGroup
+		standIn.Go(func() { agent.StandIn(ctx, conn, m.id) })
+		began := time.Now()
+		r.types("slipway env set VERSION=two --promote -a shop", "the router on node n2 has outdated routes")
+		t.Logf("the deployment took %s", time.Since(began))
+		cancel()
+		standIn.Wait()
+		conn.Close()
+		m.startAgent()
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"slipway/api/pb"
 	"slipway/raftstore/state"
 	"slipway/server/steps/certificates"
+	"slipway/server/steps/ingress"
 	"slipway/server/steps/managed"
 )
 
@@ -105,7 +106,11 @@ func (s *Server) deploymentUpdate(v *state.View, d *api.Deployment) (api.Deploym
 		update.Uncertified = plan.Waits(v, a, s.cfg.Now())
 	}
 	for i := range release.Services {
-		update.Services = append(update.Services, serviceInfo(v, a.Name, release, &release.Services[i]))
+		info := serviceInfo(v, a.Name, release, &release.Services[i])
+		if info.Waiting == "" && d.Status == api.DeployRunning {
+			info.Waiting = ingress.AwaitedRouter(v, a.Name, &release.Services[i])
+		}
+		update.Services = append(update.Services, info)
 	}
 	for p := range v.ProcessesOfApp(a.Name) {
 		hook := p.Run != nil && p.Run.Deployment == d.ID && p.Run.Hook != ""

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -49,7 +50,8 @@ func (s CLI) appsCommand() *cobra.Command {
 			Example: "  slipway apps wait hello",
 			Long: "Follow the build and deployment that are in progress, and exit with the same\n" +
 				"code as `slipway deploy` would. If nothing is in progress, the command exits\n" +
-				"immediately.",
+				"immediately, unless none of the rack's nodes is up. It then waits for a node,\n" +
+				"and exits with code 3 if none returns.",
 			Args: shell.Between(0, 1),
 			Run:  s.withApp(s.waitForApp),
 		}),
@@ -229,7 +231,12 @@ func (s CLI) waitForApp(ctx context.Context, rack *client.Client, app api.AppNam
 			return s.attachDeployment(ctx, rack, app, PromoteFlags{Wait: true})
 		}
 	}
-	info, err := rack.App(ctx, app)
+	var info api.AppInfo
+	work := &shell.Work{What: "app " + string(app), Then: "see: slipway status"}
+	err = s.Await(ctx, work, time.Second, func() (done bool, err error) {
+		info, err = rack.App(ctx, app)
+		return err == nil && (info.Status != "running" || info.Release == "" || !allNodesAway(ctx, rack)), err
+	})
 	if err != nil {
 		return err
 	}
@@ -237,6 +244,12 @@ func (s CLI) waitForApp(ctx context.Context, rack *client.Client, app api.AppNam
 		return s.Print(info, func() error { return s.Println(fmt.Sprintf("%s is %s", app, statusText(&info))) })
 	}
 	return s.WatchDeployment(ctx, rack, app, "", false)
+}
+
+// allNodesAway reports whether the rack has nodes, and none of them responds.
+func allNodesAway(ctx context.Context, rack *client.Client) bool {
+	nodes, _ := rack.Nodes(ctx) // the caller may not be allowed to see them
+	return len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n api.Node) bool { return n.Status == api.NodeReady })
 }
 
 func (s CLI) lockCommand() *cobra.Command {

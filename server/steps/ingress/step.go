@@ -1,6 +1,8 @@
 package ingress
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -72,7 +74,7 @@ func acknowledged(v *state.View) routers {
 		if !n.Router || n.Status == api.NodeDown {
 			continue
 		}
-		if n.Status == api.NodeUnreachable || n.Conditions.Of(api.NodeRouter) != nil {
+		if cannotAcknowledge(n) {
 			r.stale = min(r.stale, n.RoutesAcked)
 			continue
 		}
@@ -83,6 +85,29 @@ func acknowledged(v *state.View) routers {
 		}
 	}
 	return r
+}
+
+// cannotAcknowledge reports whether a node's router gets no new tables, although it may still get requests.
+func cannotAcknowledge(n *api.Node) bool {
+	return n.Status == api.NodeUnreachable || n.Status != api.NodeDown && n.Conditions.Of(api.NodeRouter) != nil
+}
+
+// AwaitedRouter says which router with outdated routes keeps the old copies of a service running, or "" if none does.
+func AwaitedRouter(v *state.View, app api.AppName, spec *api.ServiceSpec) string {
+	draining := false
+	for q := range v.ProcessesOf(api.ServiceKey{App: app, Service: spec.Name}) {
+		draining = draining || q.Live() && q.Desired == api.DesiredDrain
+	}
+	if !draining || !spec.Reached() {
+		return ""
+	}
+	for n := range v.Nodes() {
+		if n.Router && cannotAcknowledge(n) && n.RoutesAcked < v.RoutesChanged(app) {
+			return fmt.Sprintf("the router on node %s has outdated routes, so old copies keep running for up to %s; "+
+				"check that the node's agent is running", cmp.Or(n.Name, string(n.ID)), spec.Drain)
+		}
+	}
+	return ""
 }
 
 // pass handles the processes of one app.
