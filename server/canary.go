@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/panics"
 	"slipway/server/steps/canary"
 	"slipway/server/term"
 )
@@ -27,6 +28,7 @@ func (s *Server) askCanaries(ctx context.Context) error {
 			copy(answers, last[q.ID])
 			next[q.ID] = answers
 			asked.Go(func() {
+				defer panics.Recover(ctx)
 				for i, query := range q.Queries {
 					value, err := s.parts.Metrics.CanaryValue(ctx, api.ServiceKey{App: q.App, Service: q.ID.Service},
 						q.Copies, query.Query)

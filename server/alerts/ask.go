@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"slipway/internal/panics"
 	"slipway/server/steps/alerts"
 	"slipway/server/term"
 )
@@ -40,6 +41,7 @@ func (r *Runner) ask(ctx context.Context, before map[alerts.Question]alerts.Stre
 	asks.SetLimit(asksMax)
 	for i, q := range questions {
 		asks.Go(func() (err error) {
+			defer panics.Recover(ctx)
 			if answers[i].Series, err = r.Ask(ctx, q.App, q.Query); err != nil {
 				answers[i].Problem = strings.ToValidUTF8(err.Error()[:min(len(err.Error()), problemMax)], "")
 			}

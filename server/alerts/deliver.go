@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/panics"
 	"slipway/raftstore/state"
 	"slipway/server/alerts/channels"
 	"slipway/server/steps/alerts"
@@ -67,6 +68,7 @@ func (p *postman) dispatch(ctx context.Context, sound bool) {
 		if wants := c.Waiting > 0 || c.Kind == api.ChannelHeartbeat && sound; wants && !now.Before(r.next) {
 			r.runs.Store(true)
 			p.busy.Go(func() {
+				defer panics.Recover(ctx)
 				defer r.runs.Store(false)
 				if err := p.deliver(ctx, c.ChannelKey, r); err != nil && ctx.Err() == nil {
 					p.Log.Warn("result of a delivery not stored", "channel", c.Name, "app", c.App, "err", err)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"net"
-	"sync"
 	"time"
 
 	"slipway/api"
@@ -41,9 +40,7 @@ type Runner struct{ Config }
 
 // Run runs the loops until ctx ends. Only the leader may call it.
 func (r *Runner) Run(ctx context.Context) error {
-	var loops sync.WaitGroup
-	defer loops.Wait()
-	loops.Go(func() { r.askAll(ctx) })
+	defer term.Beside(ctx, r.askAll)()
 	post := &postman{Runner: r, rounds: map[api.ChannelKey]*round{}}
 	defer post.busy.Wait()
 	var watch *alerts.Watch // nil while the rack has no channel

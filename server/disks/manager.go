@@ -69,10 +69,9 @@ func New(cfg Config, metrics prometheus.Registerer) (*Manager, error) {
 
 // Run watches the disks for one term of the leader.
 func (m *Manager) Run(ctx context.Context) error {
-	var loops sync.WaitGroup
-	loops.Go(func() { m.watchServers(ctx) })
-	loops.Go(func() { m.watchGrowth(ctx) })
-	loops.Wait()
+	stop := term.Beside(ctx, m.watchServers, m.watchGrowth)
+	<-ctx.Done()
+	stop()
 	m.available.Reset()
 	m.note(func(f *troubles.Disks) { *f = troubles.Disks{} })
 	return nil

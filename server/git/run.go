@@ -115,6 +115,8 @@ func (r *Runner) Run(ctx context.Context) error {
 		dirty: map[api.AppName]bool{}, done: make(chan func()), fetches: make(chan struct{}, fetchesMax)}
 	t.hosts[noHost] = &host{record: &state.GitHost{}}
 	defer t.close()
+	ctx, cancel := context.WithCancel(ctx) // after a panic, close must not wait for the workers
+	defer cancel()
 	t.clearDir()
 	v, updates := r.Store.Follow(ctx, func(c state.Changes) state.Changes {
 		return state.Changes{All: c.All, Apps: c.Apps, Builds: c.Builds}
@@ -254,6 +256,7 @@ func (at *attempt) end(err error) {
 // spawn does slow work in a goroutine. The loop calls the function that it returns.
 func (t *loop) spawn(ctx context.Context, work func() func()) {
 	t.workers.Go(func() {
+		defer panics.Recover(ctx)
 		select {
 		case t.done <- work():
 		case <-ctx.Done():

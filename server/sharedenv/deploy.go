@@ -4,7 +4,6 @@ package sharedenv
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"time"
 
 	"slipway/api"
@@ -30,9 +29,7 @@ type Runner struct {
 
 // Run brings new shared values to their apps, and follows those in secret stores, until ctx ends.
 func (r *Runner) Run(ctx context.Context) error {
-	var following sync.WaitGroup
-	defer following.Wait()
-	following.Go(func() { r.followStores(ctx) })
+	defer term.Beside(ctx, r.followStores)()
 	term.Each(ctx, r.Store, term.Work[api.AppName, api.AppName]{
 		Wanted: func(v *state.View) map[api.AppName]api.AppName {
 			if a := v.SharedTurn().Next; a != nil {

@@ -221,3 +221,35 @@ func TestEachSurvivesAPanic(t *testing.T) {
 		want(2, 3)
 	})
 }
+
+func TestALoopStartsAgainAfterAPanic(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		recorder := panics.NewRecorder(slog.New(slog.DiscardHandler))
+		var starts, sideStarts atomic.Int32
+		side := func(ctx context.Context) {
+			if sideStarts.Add(1) == 1 {
+				panic("beside the loop")
+			}
+			<-ctx.Done()
+		}
+		ended := errors.New("an error ends the term")
+		err := Revive(panics.WithRecorder(t.Context(), recorder), func(ctx context.Context) error {
+			defer Beside(ctx, side)()
+			if !Sleep(ctx, time.Minute) {
+				t.Error("a panic in one loop has cancelled another")
+			}
+			switch starts.Add(1) {
+			case 1:
+				panic("in the loop")
+			case 2:
+				panics.Go(ctx, func() { panic("in one of its goroutines") })
+				<-ctx.Done()
+				return nil
+			}
+			return ended
+		})
+		if err != ended || recorder.Summary().Count != 3 || sideStarts.Load() != 4 {
+			t.Errorf("%v, after %+v and %d starts beside it", err, recorder.Summary(), sideStarts.Load())
+		}
+	})
+}

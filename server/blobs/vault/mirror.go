@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/panics"
 	"slipway/server/blobs/bucket"
 )
 
@@ -68,7 +69,10 @@ func (m *Mirror) Run(ctx context.Context) {
 	defer workers.Wait()
 	for _, l := range m.lanes {
 		for range l.workers {
-			workers.Go(func() { m.work(ctx, l) })
+			workers.Go(func() {
+				defer panics.Recover(ctx)
+				m.work(ctx, l)
+			})
 		}
 	}
 	workers.Go(func() {

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"slipway/api"
+	"slipway/internal/panics"
 	"slipway/server/steps"
 	step "slipway/server/steps/autoscale"
 )
@@ -49,6 +50,7 @@ func (a *answers) ask(ctx context.Context, cfg Config) {
 		group.SetLimit(askedAtOnce)
 		for q := range questions(cfg) {
 			group.Go(func() error {
+				defer panics.Recover(ctx)
 				value, err := cfg.Value(ctx, q.app, q.query)
 				mu.Lock()
 				defer mu.Unlock()

@@ -3,7 +3,6 @@ package autoscale
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"time"
 
 	"slipway/api"
@@ -38,10 +37,8 @@ type Config struct {
 // keeps their history only until then.
 func Run(ctx context.Context, cfg Config) error {
 	var known step.Histories
-	var asked sync.WaitGroup
-	defer asked.Wait()
 	queries := &answers{}
-	asked.Go(func() { queries.ask(ctx, cfg) })
+	defer term.Beside(ctx, func(ctx context.Context) { queries.ask(ctx, cfg) })()
 	tick := time.NewTicker(step.Interval)
 	defer tick.Stop()
 	for {

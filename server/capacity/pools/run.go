@@ -174,6 +174,7 @@ func (t *loop) list(ctx context.Context, f *state.Fleet) {
 	}
 	l.running, l.began = true, began
 	t.calls.Go(func() {
+		defer panics.Recover(ctx)
 		found, err := t.ask(ctx, f)
 		if ctx.Err() != nil {
 			return

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/panics"
 	"slipway/manifest/links"
 	"slipway/raftstore/state"
 )
@@ -32,6 +33,7 @@ func (t *loop) follow(ctx context.Context, c *state.Cloud) {
 	if now := t.Now(); len(c.Values) > 0 && !t.reading && now.Sub(t.valuesRead) >= valuesEvery {
 		t.reading, t.valuesRead = true, now
 		t.calls.Go(func() {
+			defer panics.Recover(ctx)
 			t.readValues(ctx, c)
 			t.mu.Lock()
 			t.reading = false

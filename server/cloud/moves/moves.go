@@ -7,7 +7,6 @@ package moves
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"time"
 
 	"slipway/api"
@@ -43,9 +42,7 @@ const lookEvery = time.Second
 
 // Run advances all moves until ctx ends. Only the leader runs it.
 func (r Runner) Run(ctx context.Context) error {
-	var watcher sync.WaitGroup
-	defer watcher.Wait()
-	watcher.Go(func() { r.watchAbandoned(ctx) })
+	defer term.Beside(ctx, r.watchAbandoned)()
 	term.Each(ctx, r.Store, term.Work[api.AppName, *api.App]{
 		Wanted: driven, Same: sameMove, Rest: term.AppsRest, Do: r.drive, Failed: "move not advanced", Log: r.Log,
 	})

@@ -5,7 +5,6 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -79,16 +78,11 @@ func New(cfg Config) *Runner {
 
 // Run makes, verifies and restores the backups that the state asks for, until ctx ends.
 func (r *Runner) Run(ctx context.Context) error {
-	var loops sync.WaitGroup
-	defer loops.Wait()
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	loops.Go(func() { r.runBucketSync(ctx) })
-	loops.Go(func() {
+	defer term.Beside(ctx, r.runBucketSync, func(ctx context.Context) {
 		term.Each(ctx, r.cfg.Store, term.Work[string, *api.VolumeRecord]{
 			Wanted: restores, Do: r.runRestore, Failed: "restore not recorded", Log: r.cfg.Log,
 		})
-	})
+	})()
 	term.Each(ctx, r.cfg.Store, term.Work[api.BackupID, *api.Backup]{
 		Wanted: backups, Do: r.runBackup, Failed: "backup not recorded", Log: r.cfg.Log,
 	})

@@ -69,23 +69,20 @@ func newSession(k *Keeper, at place, life state.Life) *session {
 
 // run writes to the bucket until ctx ends.
 func (s *session) run(ctx context.Context) {
-	var loops sync.WaitGroup
-	defer loops.Wait()
-	loops.Go(func() { s.mirror.Run(ctx) })
-	loops.Go(func() { s.repeat(ctx, "state", lookEvery, s.save) })
-	loops.Go(func() { s.runLocks(ctx) })
 	foreign := 0
-	loops.Go(func() {
+	save := func(ctx context.Context) { s.repeat(ctx, "state", lookEvery, s.save) }
+	mark := func(ctx context.Context) {
 		s.repeat(ctx, "mark", markEvery, func(ctx context.Context) error { return s.mark(ctx, &foreign) })
-	})
-	loops.Go(func() {
+	}
+	check := func(ctx context.Context) {
 		// Restarts and elections must not put the check off for ever.
 		term.Sleep(ctx, untilCheck(cmp.Or(s.status(time.Now()).Checked, s.life.Began), time.Now()))
 		s.repeat(ctx, "check", time.Hour, func(ctx context.Context) error {
 			now := time.Now()
 			return s.check(ctx, func(name string) bool { return vault.Due(name, now, checkHours) })
 		})
-	})
+	}
+	defer term.Beside(ctx, s.mirror.Run, save, s.runLocks, mark, check)()
 	for term.Sleep(ctx, lookEvery) {
 		if err := s.note(ctx); err != nil && ctx.Err() == nil {
 			s.cfg.Log.Warn("status of the bucket not recorded", "err", err)

@@ -10,6 +10,7 @@ import (
 
 	"slipway/api"
 	"slipway/internal/engines"
+	"slipway/internal/panics"
 	"slipway/raftstore/state"
 )
 
@@ -168,6 +169,7 @@ func (k *Keeper) freshen(ctx context.Context, v *state.View, all []api.Recoverab
 	for i, one := range all {
 		if r, ok := v.Volume(one.App, one.Volume); ok && mayHaveArchive(r) && ctx.Err() == nil {
 			asked.Go(func() error {
+				defer panics.Recover(ctx)
 				a, err := k.cfg.Archives.Describe(ctx, r)
 				if err == nil {
 					all[i] = recoverable(v, r, &a, status)

@@ -12,7 +12,6 @@ import (
 	"io"
 	"log/slog"
 	"strings"
-	"sync"
 	"time"
 
 	"slipway/api"
@@ -62,11 +61,7 @@ func Run(ctx context.Context, cfg Config) error {
 		Config: cfg, helpers: helper.Leader{Store: cfg.Store, Now: cfg.Now}, adopted: make(chan struct{}),
 		backups: term.NewTurns(concurrentMax), restores: term.NewTurns(concurrentMax), moves: term.NewTurns(concurrentMax),
 	}
-	var tidying sync.WaitGroup
-	defer tidying.Wait()
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	tidying.Go(func() { r.tidy(ctx) })
+	defer term.Beside(ctx, r.tidy)()
 	term.Each(ctx, cfg.Store, term.Work[string, job]{
 		Wanted: r.jobs, Do: func(ctx context.Context, j job) error { return j.run(ctx, j.record) },
 		Failed: "work on volumes not recorded", Log: cfg.Log,

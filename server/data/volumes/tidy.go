@@ -24,12 +24,14 @@ const (
 // tidy keeps the vault and the state in step, until ctx ends.
 func (r *runner) tidy(ctx context.Context) {
 	unused := map[string]time.Time{} // since when
-	for first := true; ; first = false {
+	for {
 		names, err := r.stored(ctx)
 		if err == nil {
 			err = r.adopt(ctx, names)
 		}
-		if first {
+		select {
+		case <-r.adopted:
+		default:
 			close(r.adopted)
 		}
 		if err == nil {
