@@ -1,5 +1,7 @@
 package api
 
+import "fmt"
+
 // Explanation says which nodes can run copies of a service, and why the others cannot.
 type Explanation struct {
 	App     AppName     `json:"app"`
@@ -89,10 +91,33 @@ type WhatIf struct {
 	Fits bool `json:"fits"`
 	// Services lists the services that the change affects.
 	Services []WhatIfService `json:"services"`
+	// Evictions lists the processes that would be stopped to make room for others.
+	Evictions []Eviction `json:"evictions,omitempty"`
 	// Quota says why the team of the app would refuse the change; Fits is false then.
 	Quota string `json:"quota,omitempty"`
 	// Plan is the plan of a deployment, if the request asked for it.
 	Plan *DeploymentPlan `json:"plan,omitempty" since:"14"`
+}
+
+// Eviction is a process that would be stopped to make room for a more important one.
+type Eviction struct {
+	Process ProcessID   `json:"process"`
+	App     AppName     `json:"app"`
+	Service ServiceName `json:"service"`
+	Kind    Kind        `json:"kind"`
+	Node    NodeID      `json:"node"`
+	Reason  string      `json:"reason"` // "makes room for shop/web (priority 80)"
+	// Unplaced means that its service would then lack a copy, until a node has room.
+	Unplaced bool `json:"unplaced,omitempty"`
+}
+
+// String describes the eviction in one line.
+func (e Eviction) String() string {
+	text := fmt.Sprintf("%s/%s %s on node %s %s", e.App, e.Service, e.Process, e.Node, e.Reason)
+	if e.Unplaced {
+		return text + ", and is down until a node has room"
+	}
+	return text + ", and has to start again"
 }
 
 // WhatIfService is the simulated result for one service.

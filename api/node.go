@@ -52,6 +52,8 @@ type Node struct {
 	// Cordoned nodes get no new processes. Draining nodes also lose their existing ones.
 	Cordoned bool `json:"cordoned,omitempty"`
 	Draining bool `json:"draining,omitempty"`
+	// DrainDeadline is when the drain stops what has not left, except for processes with data; zero for never.
+	DrainDeadline time.Time `json:"drain_deadline,omitzero" since:"15"`
 	// Rebooting means that it drains only because its machine shuts down. That ends when it is back.
 	Rebooting bool `json:"rebooting,omitempty" since:"13"`
 	// Stopping means that its processes were stopped for a shutdown. Nothing starts there until the agent registers again.
@@ -168,6 +170,19 @@ type DrainPlan struct {
 	Moves []DrainMove `json:"moves"`
 	// Volumes says what happens to the data in use on the node, also to those without a process.
 	Volumes []DrainVolume `json:"volumes,omitempty"`
+	// Evictions lists the processes on other nodes that would be stopped to make room.
+	Evictions []Eviction `json:"evictions,omitempty"`
+}
+
+// Victims describes each copy of a service that the drain would evict from another node. Evicted tasks do not count,
+// because they run again.
+func (p *DrainPlan) Victims() (lines []string) {
+	for _, e := range p.Evictions {
+		if e.Kind != KindTask {
+			lines = append(lines, e.String())
+		}
+	}
+	return lines
 }
 
 // Leaving says what the drain still has to take off the node, and can; "" for nothing.
@@ -213,6 +228,13 @@ type DrainMove struct {
 	// Expected is the estimated downtime of the service, from how long its last start took and how long it may take to
 	// stop; 0 if there is none, or if it is unknown.
 	Expected time.Duration `json:"expected,omitempty"`
-	// Stays means that it keeps running on the node, because its volumes cannot leave. The drain does not wait for it.
+	// Stays means that it keeps running on the node, because its volumes cannot leave, or because it runs on every node
+	// and another process cannot leave. The drain does not wait for it.
 	Stays bool `json:"stays,omitempty"`
+}
+
+// Spreading is the progress of a rebalancing that somebody has asked for. It is finished when Moving is empty.
+type Spreading struct {
+	// Moving lists the copies that wait for their successors on other nodes, or are stopping.
+	Moving []ProcessID `json:"moving"`
 }

@@ -21,6 +21,16 @@ func (s *ServiceSpec) Watched() time.Duration {
 	return s.Watch
 }
 
+// Limits returns how many copies above count may run while copies are replaced or moved, and how many may be missing.
+// It rounds the manifest's percentages as Kubernetes does: extra copies up, and missing copies down.
+func (s *ServiceSpec) Limits(count int) (extra, missing int) {
+	extra, missing = (count*max(0, s.Maximum-100)+99)/100, count*(100-s.Minimum)/100
+	if extra == 0 && missing == 0 {
+		extra = 1 // otherwise nothing could ever move
+	}
+	return extra, missing
+}
+
 // WritesSharedVolume reports whether two copies on a node would write to the same directory.
 func (s *ServiceSpec) WritesSharedVolume() bool {
 	return slices.ContainsFunc(s.Volumes, func(v Volume) bool { return v.Kept() && !v.PerCopy && !v.ReadOnly })

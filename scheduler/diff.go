@@ -42,6 +42,8 @@ type diff struct {
 	restarting bool
 	// covered is set while a displaced copy serves. Its successor is not urgent enough to evict anything.
 	covered bool
+	// evacuated has the live copies that are displaced or stopping on draining nodes. They cover for nothing.
+	evacuated []*api.Process
 }
 
 // compare reads the processes of a service. Processes in victims are evicted by this plan and count as draining.
@@ -64,10 +66,14 @@ func compare(s State, svc *api.Service, victims map[api.ProcessID]bool) *diff {
 	}
 	d.alive = len(d.live)
 	for _, p := range d.live {
-		if p.Displaced == api.NotDisplaced {
+		if p.HoldsSlot() {
 			continue
 		}
-		d.covered = d.covered || p.Ready
+		if n, ok := s.Node(p.Node); ok && n.Draining && n.Status == api.NodeReady {
+			d.evacuated = append(d.evacuated, p)
+			continue
+		}
+		d.covered = d.covered || p.Displaced != api.NotDisplaced && p.Ready
 		if spec, ok := s.Spec(p.Release, p.Service); ok && p.Stranded() && keepsData(spec) {
 			d.alive-- // its successor waits for the node with the volume
 		}

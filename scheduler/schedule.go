@@ -213,6 +213,11 @@ func (r *run) awaited(d *diff, spec *api.ServiceSpec) string {
 		return "the previous copy of a singleton has not ended yet"
 	case d.guarded && d.alive > 0:
 		return "the copy that has the volume has not ended yet"
+	case len(d.evacuated) > 0:
+		count := d.svc.Scaled(spec.Scale).Count
+		if extra, _ := spec.Limits(count); extra == 0 && d.alive >= count {
+			return "deployment.maximum allows no extra copy, and the one on the draining node has not ended yet"
+		}
 	}
 	return ""
 }

@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"cmp"
+	"slices"
 
 	"slipway/api"
 	"slipway/internal/condition"
@@ -47,7 +48,8 @@ func (d *diff) urgent(release api.ReleaseID) (missing int) {
 		}
 	}
 	for _, p := range d.live {
-		if p.Release == release && (p.HoldsSlot() || p.Displaced == api.DisplacedMoving && p.Ready) {
+		covers := p.Displaced == api.DisplacedMoving && p.Ready && !slices.Contains(d.evacuated, p)
+		if p.Release == release && (p.HoldsSlot() || covers) {
 			missing--
 		}
 	}

@@ -35,7 +35,7 @@ type step func(*state.View, state.Changes, steps.Input) ([]state.Command, time.T
 // allSteps returns the steps of a pass, in order. They all see the same snapshot: the others see in the next pass what
 // one step decides. The check for silent nodes comes before them.
 func (d *Decider) allSteps() []step {
-	return []step{d.conditions.Step, d.moveCanaries, drain.Step, drain.Volumes, builds.Step, rollout.Step, timers.Step,
+	return []step{d.conditions.Step, d.moveCanaries, drain.Volumes, builds.Step, rollout.Step, timers.Step,
 		backups.Step, backups.Volumes, backups.Restores, operations.Step, updates.Step,
 		d.unplaced.Step, turns.Step, ingress.Step, edge.Float, d.schedule, d.runJobs, d.displace, d.spread,
 		rotation.Step, reap.Expire, reap.Step, reap.Purge, reap.PurgeGenerations}

@@ -331,6 +331,7 @@ func (s *Server) newControl() *control.Server {
 	return control.New(control.Config{
 		Store: s.store, Keyring: s.keyring, Objects: sourceFiles{s.sources, s}, Agents: tunnels{s},
 		Callers: callers{}, As: actAs, Scheduler: Planner{}, Rand: randomSeed, Now: time.Now, Log: s.cfg.Log,
+		Spread:  nextSpread,
 		Epoch:   s.epoch,
 		Version: s.cfg.Version, AllowPrivileged: s.cfg.AllowPrivileged, Servers: s.store.Servers, Members: s,
 		SpreadImage: s.spreadImage, CopyImage: images{s.registry}.copy, Backup: s.Backup,

@@ -5,7 +5,9 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/scheduler"
 	"slipway/server/steps"
+	"slipway/server/steps/stops"
 )
 
 const (
@@ -88,4 +90,19 @@ func maySpread(v *state.View, s *api.Service, now time.Time) bool {
 		}
 	}
 	return true
+}
+
+// nextSpread returns the move that the step spread would make next, without its wait for a calm rack.
+func nextSpread(v *state.View, now time.Time) (move state.DisplaceCopies, ok bool) {
+	d := Decider{cluster: scheduler.NewCluster(v)}
+	gate := stops.NewGate(v, steps.Input{Now: now})
+	for {
+		if cmds := gate.Grant(d.spreadRound(v, steps.Input{Now: now.Add(spreadCalm)}, 1)); len(cmds) > 0 {
+			move, ok = cmds[0].(state.DisplaceCopies)
+			return move, ok
+		}
+		if d.spreadFrom == "" {
+			return move, false
+		}
+	}
 }

@@ -2,6 +2,10 @@ package client
 
 import (
 	"context"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"slipway/api"
 	"slipway/api/pb"
@@ -26,7 +30,9 @@ func (c *Client) PlanDrain(ctx context.Context, node string) (api.DrainPlan, err
 // NodeChange has the changes to a node; nil and empty parts change nothing.
 type NodeChange struct {
 	Cordoned, Draining *bool
-	Pool               *api.PoolName
+	// Deadline is how long from now the drain may take, before it stops what is left. It needs Draining.
+	Deadline *time.Duration
+	Pool     *api.PoolName
 	// Label sets labels, and Unlabel removes labels.
 	Label   map[string]string
 	Unlabel []string
@@ -38,11 +44,25 @@ func (c *Client) UpdateNode(ctx context.Context, node string, ch NodeChange) (ap
 		Node: node, Cordoned: ch.Cordoned, Draining: ch.Draining, Labels: ch.Label,
 		Unlabel: ch.Unlabel, RequestId: requestID(),
 	}
+	if ch.Deadline != nil {
+		r.DeadlineSeconds = new(int64(*ch.Deadline / time.Second))
+	}
 	if ch.Pool != nil {
 		pool := string(*ch.Pool)
 		r.Pool = &pool
 	}
 	return one[api.Node](c.rpc.UpdateNode(ctx, r))
+}
+
+// SpreadCopies moves the next copy that is spread unevenly, unless one is moving already. Call it until nothing moves.
+// A rack that is too old for this returns api.CodeConflict.
+func (c *Client) SpreadCopies(ctx context.Context) (api.Spreading, error) {
+	doc, err := c.rpc.SpreadCopies(ctx, &pb.SpreadCopiesRequest{RequestId: requestID()})
+	if status.Code(err) == codes.Unimplemented {
+		return api.Spreading{}, api.Errorf(api.CodeConflict,
+			"this rack is too old to rebalance copies on request; upgrade it with: slipway rack upgrade")
+	}
+	return one[api.Spreading](doc, err)
 }
 
 // RemoveNode removes a node that is down, or that runs nothing. Its agent cannot connect again.

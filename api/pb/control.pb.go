@@ -5579,16 +5579,18 @@ func (x *NodeRequest) GetRequestId() string {
 
 // UpdateNodeRequest changes what operators own of a node; what is not set stays.
 type UpdateNodeRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"` // ID or name
-	Cordoned      *bool                  `protobuf:"varint,2,opt,name=cordoned,proto3,oneof" json:"cordoned,omitempty"`
-	Draining      *bool                  `protobuf:"varint,3,opt,name=draining,proto3,oneof" json:"draining,omitempty"`
-	Pool          *string                `protobuf:"bytes,4,opt,name=pool,proto3,oneof" json:"pool,omitempty"`
-	Labels        map[string]string      `protobuf:"bytes,5,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // set these
-	Unlabel       []string               `protobuf:"bytes,6,rep,name=unlabel,proto3" json:"unlabel,omitempty"`                                                                         // remove these
-	RequestId     string                 `protobuf:"bytes,7,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Node      string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"` // ID or name
+	Cordoned  *bool                  `protobuf:"varint,2,opt,name=cordoned,proto3,oneof" json:"cordoned,omitempty"`
+	Draining  *bool                  `protobuf:"varint,3,opt,name=draining,proto3,oneof" json:"draining,omitempty"`
+	Pool      *string                `protobuf:"bytes,4,opt,name=pool,proto3,oneof" json:"pool,omitempty"`
+	Labels    map[string]string      `protobuf:"bytes,5,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // set these
+	Unlabel   []string               `protobuf:"bytes,6,rep,name=unlabel,proto3" json:"unlabel,omitempty"`                                                                         // remove these
+	RequestId string                 `protobuf:"bytes,7,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// With draining: after how many seconds the drain stops what is left. Without it, the deadline stays as it is.
+	DeadlineSeconds *int64 `protobuf:"varint,8,opt,name=deadline_seconds,json=deadlineSeconds,proto3,oneof" json:"deadline_seconds,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *UpdateNodeRequest) Reset() {
@@ -5670,6 +5672,57 @@ func (x *UpdateNodeRequest) GetRequestId() string {
 	return ""
 }
 
+func (x *UpdateNodeRequest) GetDeadlineSeconds() int64 {
+	if x != nil && x.DeadlineSeconds != nil {
+		return *x.DeadlineSeconds
+	}
+	return 0
+}
+
+type SpreadCopiesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	RequestId     string                 `protobuf:"bytes,1,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SpreadCopiesRequest) Reset() {
+	*x = SpreadCopiesRequest{}
+	mi := &file_control_proto_msgTypes[87]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SpreadCopiesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SpreadCopiesRequest) ProtoMessage() {}
+
+func (x *SpreadCopiesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[87]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SpreadCopiesRequest.ProtoReflect.Descriptor instead.
+func (*SpreadCopiesRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{87}
+}
+
+func (x *SpreadCopiesRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
 type ListServersRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -5678,7 +5731,7 @@ type ListServersRequest struct {
 
 func (x *ListServersRequest) Reset() {
 	*x = ListServersRequest{}
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5690,7 +5743,7 @@ func (x *ListServersRequest) String() string {
 func (*ListServersRequest) ProtoMessage() {}
 
 func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5703,7 +5756,7 @@ func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListServersRequest.ProtoReflect.Descriptor instead.
 func (*ListServersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{87}
+	return file_control_proto_rawDescGZIP(), []int{88}
 }
 
 type SetEncryptionRequest struct {
@@ -5716,7 +5769,7 @@ type SetEncryptionRequest struct {
 
 func (x *SetEncryptionRequest) Reset() {
 	*x = SetEncryptionRequest{}
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5728,7 +5781,7 @@ func (x *SetEncryptionRequest) String() string {
 func (*SetEncryptionRequest) ProtoMessage() {}
 
 func (x *SetEncryptionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5741,7 +5794,7 @@ func (x *SetEncryptionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEncryptionRequest.ProtoReflect.Descriptor instead.
 func (*SetEncryptionRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{88}
+	return file_control_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *SetEncryptionRequest) GetOn() bool {
@@ -5766,7 +5819,7 @@ type PlanUpgradeRequest struct {
 
 func (x *PlanUpgradeRequest) Reset() {
 	*x = PlanUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5778,7 +5831,7 @@ func (x *PlanUpgradeRequest) String() string {
 func (*PlanUpgradeRequest) ProtoMessage() {}
 
 func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5791,7 +5844,7 @@ func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*PlanUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{89}
+	return file_control_proto_rawDescGZIP(), []int{90}
 }
 
 type FinishUpgradeRequest struct {
@@ -5803,7 +5856,7 @@ type FinishUpgradeRequest struct {
 
 func (x *FinishUpgradeRequest) Reset() {
 	*x = FinishUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5815,7 +5868,7 @@ func (x *FinishUpgradeRequest) String() string {
 func (*FinishUpgradeRequest) ProtoMessage() {}
 
 func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5828,7 +5881,7 @@ func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinishUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{90}
+	return file_control_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *FinishUpgradeRequest) GetRequestId() string {
@@ -5850,7 +5903,7 @@ type ServerRequest struct {
 
 func (x *ServerRequest) Reset() {
 	*x = ServerRequest{}
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5862,7 +5915,7 @@ func (x *ServerRequest) String() string {
 func (*ServerRequest) ProtoMessage() {}
 
 func (x *ServerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5875,7 +5928,7 @@ func (x *ServerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerRequest.ProtoReflect.Descriptor instead.
 func (*ServerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{91}
+	return file_control_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ServerRequest) GetServer() string {
@@ -5907,7 +5960,7 @@ type ListAuthoritiesRequest struct {
 
 func (x *ListAuthoritiesRequest) Reset() {
 	*x = ListAuthoritiesRequest{}
-	mi := &file_control_proto_msgTypes[92]
+	mi := &file_control_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5919,7 +5972,7 @@ func (x *ListAuthoritiesRequest) String() string {
 func (*ListAuthoritiesRequest) ProtoMessage() {}
 
 func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[92]
+	mi := &file_control_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5932,7 +5985,7 @@ func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuthoritiesRequest.ProtoReflect.Descriptor instead.
 func (*ListAuthoritiesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{92}
+	return file_control_proto_rawDescGZIP(), []int{93}
 }
 
 type RotateAuthorityRequest struct {
@@ -5947,7 +6000,7 @@ type RotateAuthorityRequest struct {
 
 func (x *RotateAuthorityRequest) Reset() {
 	*x = RotateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[93]
+	mi := &file_control_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5959,7 +6012,7 @@ func (x *RotateAuthorityRequest) String() string {
 func (*RotateAuthorityRequest) ProtoMessage() {}
 
 func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[93]
+	mi := &file_control_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5972,7 +6025,7 @@ func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RotateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{93}
+	return file_control_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *RotateAuthorityRequest) GetLeave() []string {
@@ -5998,7 +6051,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_control_proto_msgTypes[94]
+	mi := &file_control_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6010,7 +6063,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[94]
+	mi := &file_control_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6023,7 +6076,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{94}
+	return file_control_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *BackupRequest) GetPassphrase() string {
@@ -6042,7 +6095,7 @@ type BackupChunk struct {
 
 func (x *BackupChunk) Reset() {
 	*x = BackupChunk{}
-	mi := &file_control_proto_msgTypes[95]
+	mi := &file_control_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6054,7 +6107,7 @@ func (x *BackupChunk) String() string {
 func (*BackupChunk) ProtoMessage() {}
 
 func (x *BackupChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[95]
+	mi := &file_control_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6067,7 +6120,7 @@ func (x *BackupChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupChunk.ProtoReflect.Descriptor instead.
 func (*BackupChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{95}
+	return file_control_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *BackupChunk) GetData() []byte {
@@ -6085,7 +6138,7 @@ type ListImagesRequest struct {
 
 func (x *ListImagesRequest) Reset() {
 	*x = ListImagesRequest{}
-	mi := &file_control_proto_msgTypes[96]
+	mi := &file_control_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6097,7 +6150,7 @@ func (x *ListImagesRequest) String() string {
 func (*ListImagesRequest) ProtoMessage() {}
 
 func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[96]
+	mi := &file_control_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6110,7 +6163,7 @@ func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImagesRequest.ProtoReflect.Descriptor instead.
 func (*ListImagesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{96}
+	return file_control_proto_rawDescGZIP(), []int{97}
 }
 
 type PushImageRequest struct {
@@ -6125,7 +6178,7 @@ type PushImageRequest struct {
 
 func (x *PushImageRequest) Reset() {
 	*x = PushImageRequest{}
-	mi := &file_control_proto_msgTypes[97]
+	mi := &file_control_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6137,7 +6190,7 @@ func (x *PushImageRequest) String() string {
 func (*PushImageRequest) ProtoMessage() {}
 
 func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[97]
+	mi := &file_control_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6150,7 +6203,7 @@ func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushImageRequest.ProtoReflect.Descriptor instead.
 func (*PushImageRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{97}
+	return file_control_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *PushImageRequest) GetNames() []string {
@@ -6175,7 +6228,7 @@ type ListCertificatesRequest struct {
 
 func (x *ListCertificatesRequest) Reset() {
 	*x = ListCertificatesRequest{}
-	mi := &file_control_proto_msgTypes[98]
+	mi := &file_control_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6187,7 +6240,7 @@ func (x *ListCertificatesRequest) String() string {
 func (*ListCertificatesRequest) ProtoMessage() {}
 
 func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[98]
+	mi := &file_control_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6200,7 +6253,7 @@ func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCertificatesRequest.ProtoReflect.Descriptor instead.
 func (*ListCertificatesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{98}
+	return file_control_proto_rawDescGZIP(), []int{99}
 }
 
 type PutCertificateRequest struct {
@@ -6214,7 +6267,7 @@ type PutCertificateRequest struct {
 
 func (x *PutCertificateRequest) Reset() {
 	*x = PutCertificateRequest{}
-	mi := &file_control_proto_msgTypes[99]
+	mi := &file_control_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6226,7 +6279,7 @@ func (x *PutCertificateRequest) String() string {
 func (*PutCertificateRequest) ProtoMessage() {}
 
 func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[99]
+	mi := &file_control_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6239,7 +6292,7 @@ func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{99}
+	return file_control_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *PutCertificateRequest) GetPem() []byte {
@@ -6273,7 +6326,7 @@ type CertificateRequest struct {
 
 func (x *CertificateRequest) Reset() {
 	*x = CertificateRequest{}
-	mi := &file_control_proto_msgTypes[100]
+	mi := &file_control_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6285,7 +6338,7 @@ func (x *CertificateRequest) String() string {
 func (*CertificateRequest) ProtoMessage() {}
 
 func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[100]
+	mi := &file_control_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6298,7 +6351,7 @@ func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateRequest.ProtoReflect.Descriptor instead.
 func (*CertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{100}
+	return file_control_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *CertificateRequest) GetId() string {
@@ -6327,7 +6380,7 @@ type UseCertificateRequest struct {
 
 func (x *UseCertificateRequest) Reset() {
 	*x = UseCertificateRequest{}
-	mi := &file_control_proto_msgTypes[101]
+	mi := &file_control_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6339,7 +6392,7 @@ func (x *UseCertificateRequest) String() string {
 func (*UseCertificateRequest) ProtoMessage() {}
 
 func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[101]
+	mi := &file_control_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6352,7 +6405,7 @@ func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseCertificateRequest.ProtoReflect.Descriptor instead.
 func (*UseCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{101}
+	return file_control_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *UseCertificateRequest) GetApp() string {
@@ -6391,7 +6444,7 @@ type GetCertificateAuthorityRequest struct {
 
 func (x *GetCertificateAuthorityRequest) Reset() {
 	*x = GetCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[102]
+	mi := &file_control_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6403,7 +6456,7 @@ func (x *GetCertificateAuthorityRequest) String() string {
 func (*GetCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[102]
+	mi := &file_control_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6416,7 +6469,7 @@ func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*GetCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{102}
+	return file_control_proto_rawDescGZIP(), []int{103}
 }
 
 type PutCertificateAuthorityRequest struct {
@@ -6430,7 +6483,7 @@ type PutCertificateAuthorityRequest struct {
 
 func (x *PutCertificateAuthorityRequest) Reset() {
 	*x = PutCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[103]
+	mi := &file_control_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6442,7 +6495,7 @@ func (x *PutCertificateAuthorityRequest) String() string {
 func (*PutCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[103]
+	mi := &file_control_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6455,7 +6508,7 @@ func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{103}
+	return file_control_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *PutCertificateAuthorityRequest) GetAuthority() []byte {
@@ -6488,7 +6541,7 @@ type RemoveCertificateAuthorityRequest struct {
 
 func (x *RemoveCertificateAuthorityRequest) Reset() {
 	*x = RemoveCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[104]
+	mi := &file_control_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6500,7 +6553,7 @@ func (x *RemoveCertificateAuthorityRequest) String() string {
 func (*RemoveCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[104]
+	mi := &file_control_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6513,7 +6566,7 @@ func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use RemoveCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RemoveCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{104}
+	return file_control_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *RemoveCertificateAuthorityRequest) GetRequestId() string {
@@ -6531,7 +6584,7 @@ type ListDNSProvidersRequest struct {
 
 func (x *ListDNSProvidersRequest) Reset() {
 	*x = ListDNSProvidersRequest{}
-	mi := &file_control_proto_msgTypes[105]
+	mi := &file_control_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6543,7 +6596,7 @@ func (x *ListDNSProvidersRequest) String() string {
 func (*ListDNSProvidersRequest) ProtoMessage() {}
 
 func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[105]
+	mi := &file_control_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6556,7 +6609,7 @@ func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDNSProvidersRequest.ProtoReflect.Descriptor instead.
 func (*ListDNSProvidersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{105}
+	return file_control_proto_rawDescGZIP(), []int{106}
 }
 
 type PutDNSProviderRequest struct {
@@ -6574,7 +6627,7 @@ type PutDNSProviderRequest struct {
 
 func (x *PutDNSProviderRequest) Reset() {
 	*x = PutDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[106]
+	mi := &file_control_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6586,7 +6639,7 @@ func (x *PutDNSProviderRequest) String() string {
 func (*PutDNSProviderRequest) ProtoMessage() {}
 
 func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[106]
+	mi := &file_control_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6599,7 +6652,7 @@ func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{106}
+	return file_control_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *PutDNSProviderRequest) GetName() string {
@@ -6647,7 +6700,7 @@ type RemoveDNSProviderRequest struct {
 
 func (x *RemoveDNSProviderRequest) Reset() {
 	*x = RemoveDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[107]
+	mi := &file_control_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6659,7 +6712,7 @@ func (x *RemoveDNSProviderRequest) String() string {
 func (*RemoveDNSProviderRequest) ProtoMessage() {}
 
 func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[107]
+	mi := &file_control_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6672,7 +6725,7 @@ func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{107}
+	return file_control_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *RemoveDNSProviderRequest) GetName() string {
@@ -6697,7 +6750,7 @@ type GetEdgeRequest struct {
 
 func (x *GetEdgeRequest) Reset() {
 	*x = GetEdgeRequest{}
-	mi := &file_control_proto_msgTypes[108]
+	mi := &file_control_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6709,7 +6762,7 @@ func (x *GetEdgeRequest) String() string {
 func (*GetEdgeRequest) ProtoMessage() {}
 
 func (x *GetEdgeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[108]
+	mi := &file_control_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6722,7 +6775,7 @@ func (x *GetEdgeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEdgeRequest.ProtoReflect.Descriptor instead.
 func (*GetEdgeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{108}
+	return file_control_proto_rawDescGZIP(), []int{109}
 }
 
 type PutAddressRequest struct {
@@ -6738,7 +6791,7 @@ type PutAddressRequest struct {
 
 func (x *PutAddressRequest) Reset() {
 	*x = PutAddressRequest{}
-	mi := &file_control_proto_msgTypes[109]
+	mi := &file_control_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6750,7 +6803,7 @@ func (x *PutAddressRequest) String() string {
 func (*PutAddressRequest) ProtoMessage() {}
 
 func (x *PutAddressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[109]
+	mi := &file_control_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6763,7 +6816,7 @@ func (x *PutAddressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAddressRequest.ProtoReflect.Descriptor instead.
 func (*PutAddressRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{109}
+	return file_control_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *PutAddressRequest) GetAddress() string {
@@ -6811,7 +6864,7 @@ type RemoveAddressRequest struct {
 
 func (x *RemoveAddressRequest) Reset() {
 	*x = RemoveAddressRequest{}
-	mi := &file_control_proto_msgTypes[110]
+	mi := &file_control_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6823,7 +6876,7 @@ func (x *RemoveAddressRequest) String() string {
 func (*RemoveAddressRequest) ProtoMessage() {}
 
 func (x *RemoveAddressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[110]
+	mi := &file_control_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6836,7 +6889,7 @@ func (x *RemoveAddressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAddressRequest.ProtoReflect.Descriptor instead.
 func (*RemoveAddressRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{110}
+	return file_control_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *RemoveAddressRequest) GetAddress() string {
@@ -6861,7 +6914,7 @@ type ListDrainsRequest struct {
 
 func (x *ListDrainsRequest) Reset() {
 	*x = ListDrainsRequest{}
-	mi := &file_control_proto_msgTypes[111]
+	mi := &file_control_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6873,7 +6926,7 @@ func (x *ListDrainsRequest) String() string {
 func (*ListDrainsRequest) ProtoMessage() {}
 
 func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[111]
+	mi := &file_control_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6886,7 +6939,7 @@ func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDrainsRequest.ProtoReflect.Descriptor instead.
 func (*ListDrainsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{111}
+	return file_control_proto_rawDescGZIP(), []int{112}
 }
 
 type PutDrainRequest struct {
@@ -6902,7 +6955,7 @@ type PutDrainRequest struct {
 
 func (x *PutDrainRequest) Reset() {
 	*x = PutDrainRequest{}
-	mi := &file_control_proto_msgTypes[112]
+	mi := &file_control_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6914,7 +6967,7 @@ func (x *PutDrainRequest) String() string {
 func (*PutDrainRequest) ProtoMessage() {}
 
 func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[112]
+	mi := &file_control_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6927,7 +6980,7 @@ func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDrainRequest.ProtoReflect.Descriptor instead.
 func (*PutDrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{112}
+	return file_control_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *PutDrainRequest) GetName() string {
@@ -6975,7 +7028,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_control_proto_msgTypes[113]
+	mi := &file_control_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6987,7 +7040,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[113]
+	mi := &file_control_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7000,7 +7053,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{113}
+	return file_control_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *DrainRequest) GetName() string {
@@ -7031,7 +7084,7 @@ type PutChannelRequest struct {
 
 func (x *PutChannelRequest) Reset() {
 	*x = PutChannelRequest{}
-	mi := &file_control_proto_msgTypes[114]
+	mi := &file_control_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7043,7 +7096,7 @@ func (x *PutChannelRequest) String() string {
 func (*PutChannelRequest) ProtoMessage() {}
 
 func (x *PutChannelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[114]
+	mi := &file_control_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7056,7 +7109,7 @@ func (x *PutChannelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutChannelRequest.ProtoReflect.Descriptor instead.
 func (*PutChannelRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{114}
+	return file_control_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *PutChannelRequest) GetApp() string {
@@ -7113,7 +7166,7 @@ type ChannelRequest struct {
 
 func (x *ChannelRequest) Reset() {
 	*x = ChannelRequest{}
-	mi := &file_control_proto_msgTypes[115]
+	mi := &file_control_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7125,7 +7178,7 @@ func (x *ChannelRequest) String() string {
 func (*ChannelRequest) ProtoMessage() {}
 
 func (x *ChannelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[115]
+	mi := &file_control_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7138,7 +7191,7 @@ func (x *ChannelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelRequest.ProtoReflect.Descriptor instead.
 func (*ChannelRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{115}
+	return file_control_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *ChannelRequest) GetApp() string {
@@ -7181,7 +7234,7 @@ type SilenceRequest struct {
 
 func (x *SilenceRequest) Reset() {
 	*x = SilenceRequest{}
-	mi := &file_control_proto_msgTypes[116]
+	mi := &file_control_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7193,7 +7246,7 @@ func (x *SilenceRequest) String() string {
 func (*SilenceRequest) ProtoMessage() {}
 
 func (x *SilenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[116]
+	mi := &file_control_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7206,7 +7259,7 @@ func (x *SilenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SilenceRequest.ProtoReflect.Descriptor instead.
 func (*SilenceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{116}
+	return file_control_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *SilenceRequest) GetApp() string {
@@ -7247,7 +7300,7 @@ type PublishConsoleRequest struct {
 
 func (x *PublishConsoleRequest) Reset() {
 	*x = PublishConsoleRequest{}
-	mi := &file_control_proto_msgTypes[117]
+	mi := &file_control_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7259,7 +7312,7 @@ func (x *PublishConsoleRequest) String() string {
 func (*PublishConsoleRequest) ProtoMessage() {}
 
 func (x *PublishConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[117]
+	mi := &file_control_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7272,7 +7325,7 @@ func (x *PublishConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishConsoleRequest.ProtoReflect.Descriptor instead.
 func (*PublishConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{117}
+	return file_control_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *PublishConsoleRequest) GetName() string {
@@ -7297,7 +7350,7 @@ type ListRegistriesRequest struct {
 
 func (x *ListRegistriesRequest) Reset() {
 	*x = ListRegistriesRequest{}
-	mi := &file_control_proto_msgTypes[118]
+	mi := &file_control_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7309,7 +7362,7 @@ func (x *ListRegistriesRequest) String() string {
 func (*ListRegistriesRequest) ProtoMessage() {}
 
 func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[118]
+	mi := &file_control_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7322,7 +7375,7 @@ func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRegistriesRequest.ProtoReflect.Descriptor instead.
 func (*ListRegistriesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{118}
+	return file_control_proto_rawDescGZIP(), []int{119}
 }
 
 type PutRegistryRequest struct {
@@ -7337,7 +7390,7 @@ type PutRegistryRequest struct {
 
 func (x *PutRegistryRequest) Reset() {
 	*x = PutRegistryRequest{}
-	mi := &file_control_proto_msgTypes[119]
+	mi := &file_control_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7349,7 +7402,7 @@ func (x *PutRegistryRequest) String() string {
 func (*PutRegistryRequest) ProtoMessage() {}
 
 func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[119]
+	mi := &file_control_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7362,7 +7415,7 @@ func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRegistryRequest.ProtoReflect.Descriptor instead.
 func (*PutRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{119}
+	return file_control_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *PutRegistryRequest) GetServer() string {
@@ -7403,7 +7456,7 @@ type RemoveRegistryRequest struct {
 
 func (x *RemoveRegistryRequest) Reset() {
 	*x = RemoveRegistryRequest{}
-	mi := &file_control_proto_msgTypes[120]
+	mi := &file_control_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7415,7 +7468,7 @@ func (x *RemoveRegistryRequest) String() string {
 func (*RemoveRegistryRequest) ProtoMessage() {}
 
 func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[120]
+	mi := &file_control_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7428,7 +7481,7 @@ func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegistryRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{120}
+	return file_control_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *RemoveRegistryRequest) GetServer() string {
@@ -7453,7 +7506,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_control_proto_msgTypes[121]
+	mi := &file_control_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7465,7 +7518,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[121]
+	mi := &file_control_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7478,7 +7531,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{121}
+	return file_control_proto_rawDescGZIP(), []int{122}
 }
 
 type CreateTokenRequest struct {
@@ -7496,7 +7549,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_control_proto_msgTypes[122]
+	mi := &file_control_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7508,7 +7561,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[122]
+	mi := &file_control_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7521,7 +7574,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{122}
+	return file_control_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *CreateTokenRequest) GetName() string {
@@ -7583,7 +7636,7 @@ type CreateTokenReply struct {
 
 func (x *CreateTokenReply) Reset() {
 	*x = CreateTokenReply{}
-	mi := &file_control_proto_msgTypes[123]
+	mi := &file_control_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7595,7 +7648,7 @@ func (x *CreateTokenReply) String() string {
 func (*CreateTokenReply) ProtoMessage() {}
 
 func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[123]
+	mi := &file_control_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7608,7 +7661,7 @@ func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenReply.ProtoReflect.Descriptor instead.
 func (*CreateTokenReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{123}
+	return file_control_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *CreateTokenReply) GetToken() []byte {
@@ -7635,7 +7688,7 @@ type TokenRequest struct {
 
 func (x *TokenRequest) Reset() {
 	*x = TokenRequest{}
-	mi := &file_control_proto_msgTypes[124]
+	mi := &file_control_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7647,7 +7700,7 @@ func (x *TokenRequest) String() string {
 func (*TokenRequest) ProtoMessage() {}
 
 func (x *TokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[124]
+	mi := &file_control_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7660,7 +7713,7 @@ func (x *TokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRequest.ProtoReflect.Descriptor instead.
 func (*TokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{124}
+	return file_control_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *TokenRequest) GetToken() string {
@@ -7687,7 +7740,7 @@ type RotateJoinTokenRequest struct {
 
 func (x *RotateJoinTokenRequest) Reset() {
 	*x = RotateJoinTokenRequest{}
-	mi := &file_control_proto_msgTypes[125]
+	mi := &file_control_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7699,7 +7752,7 @@ func (x *RotateJoinTokenRequest) String() string {
 func (*RotateJoinTokenRequest) ProtoMessage() {}
 
 func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[125]
+	mi := &file_control_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7712,7 +7765,7 @@ func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*RotateJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{125}
+	return file_control_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *RotateJoinTokenRequest) GetRole() string {
@@ -7737,7 +7790,7 @@ type GetLoginsRequest struct {
 
 func (x *GetLoginsRequest) Reset() {
 	*x = GetLoginsRequest{}
-	mi := &file_control_proto_msgTypes[126]
+	mi := &file_control_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7749,7 +7802,7 @@ func (x *GetLoginsRequest) String() string {
 func (*GetLoginsRequest) ProtoMessage() {}
 
 func (x *GetLoginsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[126]
+	mi := &file_control_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7762,7 +7815,7 @@ func (x *GetLoginsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoginsRequest.ProtoReflect.Descriptor instead.
 func (*GetLoginsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{126}
+	return file_control_proto_rawDescGZIP(), []int{127}
 }
 
 type PutLoginProviderRequest struct {
@@ -7776,7 +7829,7 @@ type PutLoginProviderRequest struct {
 
 func (x *PutLoginProviderRequest) Reset() {
 	*x = PutLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[127]
+	mi := &file_control_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7788,7 +7841,7 @@ func (x *PutLoginProviderRequest) String() string {
 func (*PutLoginProviderRequest) ProtoMessage() {}
 
 func (x *PutLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[127]
+	mi := &file_control_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7801,7 +7854,7 @@ func (x *PutLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{127}
+	return file_control_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *PutLoginProviderRequest) GetProvider() []byte {
@@ -7834,7 +7887,7 @@ type RemoveLoginProviderRequest struct {
 
 func (x *RemoveLoginProviderRequest) Reset() {
 	*x = RemoveLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[128]
+	mi := &file_control_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7846,7 +7899,7 @@ func (x *RemoveLoginProviderRequest) String() string {
 func (*RemoveLoginProviderRequest) ProtoMessage() {}
 
 func (x *RemoveLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[128]
+	mi := &file_control_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7859,7 +7912,7 @@ func (x *RemoveLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{128}
+	return file_control_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *RemoveLoginProviderRequest) GetRequestId() string {
@@ -7879,7 +7932,7 @@ type PutLoginRuleRequest struct {
 
 func (x *PutLoginRuleRequest) Reset() {
 	*x = PutLoginRuleRequest{}
-	mi := &file_control_proto_msgTypes[129]
+	mi := &file_control_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7891,7 +7944,7 @@ func (x *PutLoginRuleRequest) String() string {
 func (*PutLoginRuleRequest) ProtoMessage() {}
 
 func (x *PutLoginRuleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[129]
+	mi := &file_control_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7904,7 +7957,7 @@ func (x *PutLoginRuleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLoginRuleRequest.ProtoReflect.Descriptor instead.
 func (*PutLoginRuleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{129}
+	return file_control_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *PutLoginRuleRequest) GetRule() []byte {
@@ -7932,7 +7985,7 @@ type LoginNameRequest struct {
 
 func (x *LoginNameRequest) Reset() {
 	*x = LoginNameRequest{}
-	mi := &file_control_proto_msgTypes[130]
+	mi := &file_control_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7944,7 +7997,7 @@ func (x *LoginNameRequest) String() string {
 func (*LoginNameRequest) ProtoMessage() {}
 
 func (x *LoginNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[130]
+	mi := &file_control_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7957,7 +8010,7 @@ func (x *LoginNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginNameRequest.ProtoReflect.Descriptor instead.
 func (*LoginNameRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{130}
+	return file_control_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *LoginNameRequest) GetName() string {
@@ -7989,7 +8042,7 @@ type GetLoginProviderRequest struct {
 
 func (x *GetLoginProviderRequest) Reset() {
 	*x = GetLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[131]
+	mi := &file_control_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8001,7 +8054,7 @@ func (x *GetLoginProviderRequest) String() string {
 func (*GetLoginProviderRequest) ProtoMessage() {}
 
 func (x *GetLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[131]
+	mi := &file_control_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8014,7 +8067,7 @@ func (x *GetLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*GetLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{131}
+	return file_control_proto_rawDescGZIP(), []int{132}
 }
 
 type BeginLoginRequest struct {
@@ -8027,7 +8080,7 @@ type BeginLoginRequest struct {
 
 func (x *BeginLoginRequest) Reset() {
 	*x = BeginLoginRequest{}
-	mi := &file_control_proto_msgTypes[132]
+	mi := &file_control_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8039,7 +8092,7 @@ func (x *BeginLoginRequest) String() string {
 func (*BeginLoginRequest) ProtoMessage() {}
 
 func (x *BeginLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[132]
+	mi := &file_control_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8052,7 +8105,7 @@ func (x *BeginLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginLoginRequest.ProtoReflect.Descriptor instead.
 func (*BeginLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{132}
+	return file_control_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *BeginLoginRequest) GetSeed() string {
@@ -8078,7 +8131,7 @@ type BeginLoginReply struct {
 
 func (x *BeginLoginReply) Reset() {
 	*x = BeginLoginReply{}
-	mi := &file_control_proto_msgTypes[133]
+	mi := &file_control_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8090,7 +8143,7 @@ func (x *BeginLoginReply) String() string {
 func (*BeginLoginReply) ProtoMessage() {}
 
 func (x *BeginLoginReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[133]
+	mi := &file_control_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8103,7 +8156,7 @@ func (x *BeginLoginReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginLoginReply.ProtoReflect.Descriptor instead.
 func (*BeginLoginReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{133}
+	return file_control_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *BeginLoginReply) GetUrl() string {
@@ -8124,7 +8177,7 @@ type FinishLoginRequest struct {
 
 func (x *FinishLoginRequest) Reset() {
 	*x = FinishLoginRequest{}
-	mi := &file_control_proto_msgTypes[134]
+	mi := &file_control_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8136,7 +8189,7 @@ func (x *FinishLoginRequest) String() string {
 func (*FinishLoginRequest) ProtoMessage() {}
 
 func (x *FinishLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[134]
+	mi := &file_control_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8149,7 +8202,7 @@ func (x *FinishLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishLoginRequest.ProtoReflect.Descriptor instead.
 func (*FinishLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{134}
+	return file_control_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *FinishLoginRequest) GetBegun() *BeginLoginRequest {
@@ -8183,7 +8236,7 @@ type LoginReply struct {
 
 func (x *LoginReply) Reset() {
 	*x = LoginReply{}
-	mi := &file_control_proto_msgTypes[135]
+	mi := &file_control_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8195,7 +8248,7 @@ func (x *LoginReply) String() string {
 func (*LoginReply) ProtoMessage() {}
 
 func (x *LoginReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[135]
+	mi := &file_control_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8208,7 +8261,7 @@ func (x *LoginReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginReply.ProtoReflect.Descriptor instead.
 func (*LoginReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{135}
+	return file_control_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *LoginReply) GetToken() []byte {
@@ -8234,7 +8287,7 @@ type BeginDeviceLoginRequest struct {
 
 func (x *BeginDeviceLoginRequest) Reset() {
 	*x = BeginDeviceLoginRequest{}
-	mi := &file_control_proto_msgTypes[136]
+	mi := &file_control_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8246,7 +8299,7 @@ func (x *BeginDeviceLoginRequest) String() string {
 func (*BeginDeviceLoginRequest) ProtoMessage() {}
 
 func (x *BeginDeviceLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[136]
+	mi := &file_control_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8259,7 +8312,7 @@ func (x *BeginDeviceLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginDeviceLoginRequest.ProtoReflect.Descriptor instead.
 func (*BeginDeviceLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{136}
+	return file_control_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *BeginDeviceLoginRequest) GetFrom() string {
@@ -8278,7 +8331,7 @@ type DeviceLoginRequest struct {
 
 func (x *DeviceLoginRequest) Reset() {
 	*x = DeviceLoginRequest{}
-	mi := &file_control_proto_msgTypes[137]
+	mi := &file_control_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8290,7 +8343,7 @@ func (x *DeviceLoginRequest) String() string {
 func (*DeviceLoginRequest) ProtoMessage() {}
 
 func (x *DeviceLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[137]
+	mi := &file_control_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8303,7 +8356,7 @@ func (x *DeviceLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceLoginRequest.ProtoReflect.Descriptor instead.
 func (*DeviceLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{137}
+	return file_control_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *DeviceLoginRequest) GetRequest() string {
@@ -8322,7 +8375,7 @@ type LogInJobRequest struct {
 
 func (x *LogInJobRequest) Reset() {
 	*x = LogInJobRequest{}
-	mi := &file_control_proto_msgTypes[138]
+	mi := &file_control_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8334,7 +8387,7 @@ func (x *LogInJobRequest) String() string {
 func (*LogInJobRequest) ProtoMessage() {}
 
 func (x *LogInJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[138]
+	mi := &file_control_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8347,7 +8400,7 @@ func (x *LogInJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogInJobRequest.ProtoReflect.Descriptor instead.
 func (*LogInJobRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{138}
+	return file_control_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *LogInJobRequest) GetIdToken() string {
@@ -8365,7 +8418,7 @@ type GetCallerRequest struct {
 
 func (x *GetCallerRequest) Reset() {
 	*x = GetCallerRequest{}
-	mi := &file_control_proto_msgTypes[139]
+	mi := &file_control_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8377,7 +8430,7 @@ func (x *GetCallerRequest) String() string {
 func (*GetCallerRequest) ProtoMessage() {}
 
 func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[139]
+	mi := &file_control_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8390,7 +8443,7 @@ func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCallerRequest.ProtoReflect.Descriptor instead.
 func (*GetCallerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{139}
+	return file_control_proto_rawDescGZIP(), []int{140}
 }
 
 type OpenConsoleRequest struct {
@@ -8401,7 +8454,7 @@ type OpenConsoleRequest struct {
 
 func (x *OpenConsoleRequest) Reset() {
 	*x = OpenConsoleRequest{}
-	mi := &file_control_proto_msgTypes[140]
+	mi := &file_control_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8413,7 +8466,7 @@ func (x *OpenConsoleRequest) String() string {
 func (*OpenConsoleRequest) ProtoMessage() {}
 
 func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[140]
+	mi := &file_control_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8426,7 +8479,7 @@ func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenConsoleRequest.ProtoReflect.Descriptor instead.
 func (*OpenConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{140}
+	return file_control_proto_rawDescGZIP(), []int{141}
 }
 
 type SignInRequest struct {
@@ -8437,7 +8490,7 @@ type SignInRequest struct {
 
 func (x *SignInRequest) Reset() {
 	*x = SignInRequest{}
-	mi := &file_control_proto_msgTypes[141]
+	mi := &file_control_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8449,7 +8502,7 @@ func (x *SignInRequest) String() string {
 func (*SignInRequest) ProtoMessage() {}
 
 func (x *SignInRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[141]
+	mi := &file_control_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8462,7 +8515,7 @@ func (x *SignInRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInRequest.ProtoReflect.Descriptor instead.
 func (*SignInRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{141}
+	return file_control_proto_rawDescGZIP(), []int{142}
 }
 
 type SignOutRequest struct {
@@ -8473,7 +8526,7 @@ type SignOutRequest struct {
 
 func (x *SignOutRequest) Reset() {
 	*x = SignOutRequest{}
-	mi := &file_control_proto_msgTypes[142]
+	mi := &file_control_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8485,7 +8538,7 @@ func (x *SignOutRequest) String() string {
 func (*SignOutRequest) ProtoMessage() {}
 
 func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[142]
+	mi := &file_control_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8498,7 +8551,7 @@ func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutRequest.ProtoReflect.Descriptor instead.
 func (*SignOutRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{142}
+	return file_control_proto_rawDescGZIP(), []int{143}
 }
 
 type PassReply struct {
@@ -8512,7 +8565,7 @@ type PassReply struct {
 
 func (x *PassReply) Reset() {
 	*x = PassReply{}
-	mi := &file_control_proto_msgTypes[143]
+	mi := &file_control_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8524,7 +8577,7 @@ func (x *PassReply) String() string {
 func (*PassReply) ProtoMessage() {}
 
 func (x *PassReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[143]
+	mi := &file_control_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8537,7 +8590,7 @@ func (x *PassReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassReply.ProtoReflect.Descriptor instead.
 func (*PassReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{143}
+	return file_control_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *PassReply) GetSecret() string {
@@ -8569,7 +8622,7 @@ type ListPoolsRequest struct {
 
 func (x *ListPoolsRequest) Reset() {
 	*x = ListPoolsRequest{}
-	mi := &file_control_proto_msgTypes[144]
+	mi := &file_control_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8581,7 +8634,7 @@ func (x *ListPoolsRequest) String() string {
 func (*ListPoolsRequest) ProtoMessage() {}
 
 func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[144]
+	mi := &file_control_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8594,7 +8647,7 @@ func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolsRequest.ProtoReflect.Descriptor instead.
 func (*ListPoolsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{144}
+	return file_control_proto_rawDescGZIP(), []int{145}
 }
 
 type PutPoolRequest struct {
@@ -8607,7 +8660,7 @@ type PutPoolRequest struct {
 
 func (x *PutPoolRequest) Reset() {
 	*x = PutPoolRequest{}
-	mi := &file_control_proto_msgTypes[145]
+	mi := &file_control_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8619,7 +8672,7 @@ func (x *PutPoolRequest) String() string {
 func (*PutPoolRequest) ProtoMessage() {}
 
 func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[145]
+	mi := &file_control_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8632,7 +8685,7 @@ func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPoolRequest.ProtoReflect.Descriptor instead.
 func (*PutPoolRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{145}
+	return file_control_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *PutPoolRequest) GetPool() []byte {
@@ -8661,7 +8714,7 @@ type ListProcessesRequest struct {
 
 func (x *ListProcessesRequest) Reset() {
 	*x = ListProcessesRequest{}
-	mi := &file_control_proto_msgTypes[146]
+	mi := &file_control_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8673,7 +8726,7 @@ func (x *ListProcessesRequest) String() string {
 func (*ListProcessesRequest) ProtoMessage() {}
 
 func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[146]
+	mi := &file_control_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8686,7 +8739,7 @@ func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProcessesRequest.ProtoReflect.Descriptor instead.
 func (*ListProcessesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{146}
+	return file_control_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *ListProcessesRequest) GetApp() string {
@@ -8738,7 +8791,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_control_proto_msgTypes[147]
+	mi := &file_control_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8750,7 +8803,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[147]
+	mi := &file_control_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8763,7 +8816,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{147}
+	return file_control_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *RunRequest) GetApp() string {
@@ -8881,7 +8934,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_control_proto_msgTypes[148]
+	mi := &file_control_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8893,7 +8946,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[148]
+	mi := &file_control_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8906,7 +8959,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{148}
+	return file_control_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *Frame) GetKind() isFrame_Kind {
@@ -9127,7 +9180,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_control_proto_msgTypes[149]
+	mi := &file_control_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9139,7 +9192,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[149]
+	mi := &file_control_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9152,7 +9205,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{149}
+	return file_control_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *Open) GetKind() string {
@@ -9291,7 +9344,7 @@ type Resize struct {
 
 func (x *Resize) Reset() {
 	*x = Resize{}
-	mi := &file_control_proto_msgTypes[150]
+	mi := &file_control_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9303,7 +9356,7 @@ func (x *Resize) String() string {
 func (*Resize) ProtoMessage() {}
 
 func (x *Resize) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[150]
+	mi := &file_control_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9316,7 +9369,7 @@ func (x *Resize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resize.ProtoReflect.Descriptor instead.
 func (*Resize) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{150}
+	return file_control_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *Resize) GetRows() uint32 {
@@ -9342,7 +9395,7 @@ type Exit struct {
 
 func (x *Exit) Reset() {
 	*x = Exit{}
-	mi := &file_control_proto_msgTypes[151]
+	mi := &file_control_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9354,7 +9407,7 @@ func (x *Exit) String() string {
 func (*Exit) ProtoMessage() {}
 
 func (x *Exit) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[151]
+	mi := &file_control_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9367,7 +9420,7 @@ func (x *Exit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exit.ProtoReflect.Descriptor instead.
 func (*Exit) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{151}
+	return file_control_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *Exit) GetCode() int32 {
@@ -9390,7 +9443,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_control_proto_msgTypes[152]
+	mi := &file_control_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9402,7 +9455,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[152]
+	mi := &file_control_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9415,7 +9468,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{152}
+	return file_control_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *Failure) GetCode() string {
@@ -9455,7 +9508,7 @@ type DisksRequest struct {
 
 func (x *DisksRequest) Reset() {
 	*x = DisksRequest{}
-	mi := &file_control_proto_msgTypes[153]
+	mi := &file_control_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9467,7 +9520,7 @@ func (x *DisksRequest) String() string {
 func (*DisksRequest) ProtoMessage() {}
 
 func (x *DisksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[153]
+	mi := &file_control_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9480,7 +9533,7 @@ func (x *DisksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisksRequest.ProtoReflect.Descriptor instead.
 func (*DisksRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{153}
+	return file_control_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *DisksRequest) GetCached() bool {
@@ -9500,7 +9553,7 @@ type FreeDisksRequest struct {
 
 func (x *FreeDisksRequest) Reset() {
 	*x = FreeDisksRequest{}
-	mi := &file_control_proto_msgTypes[154]
+	mi := &file_control_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9512,7 +9565,7 @@ func (x *FreeDisksRequest) String() string {
 func (*FreeDisksRequest) ProtoMessage() {}
 
 func (x *FreeDisksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[154]
+	mi := &file_control_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9525,7 +9578,7 @@ func (x *FreeDisksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreeDisksRequest.ProtoReflect.Descriptor instead.
 func (*FreeDisksRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{154}
+	return file_control_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *FreeDisksRequest) GetRemove() []string {
@@ -10031,7 +10084,7 @@ const file_control_proto_rawDesc = "" +
 	"\vNodeRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x02 \x01(\tR\trequestId\"\xdc\x02\n" +
+	"request_id\x18\x02 \x01(\tR\trequestId\"\xa1\x03\n" +
 	"\x11UpdateNodeRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x1f\n" +
 	"\bcordoned\x18\x02 \x01(\bH\x00R\bcordoned\x88\x01\x01\x12\x1f\n" +
@@ -10040,13 +10093,18 @@ const file_control_proto_rawDesc = "" +
 	"\x06labels\x18\x05 \x03(\v2).slipway.v1.UpdateNodeRequest.LabelsEntryR\x06labels\x12\x18\n" +
 	"\aunlabel\x18\x06 \x03(\tR\aunlabel\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\a \x01(\tR\trequestId\x1a9\n" +
+	"request_id\x18\a \x01(\tR\trequestId\x12.\n" +
+	"\x10deadline_seconds\x18\b \x01(\x03H\x03R\x0fdeadlineSeconds\x88\x01\x01\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\v\n" +
 	"\t_cordonedB\v\n" +
 	"\t_drainingB\a\n" +
-	"\x05_pool\"\x14\n" +
+	"\x05_poolB\x13\n" +
+	"\x11_deadline_seconds\"4\n" +
+	"\x13SpreadCopiesRequest\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x01 \x01(\tR\trequestId\"\x14\n" +
 	"\x12ListServersRequest\"E\n" +
 	"\x14SetEncryptionRequest\x12\x0e\n" +
 	"\x02on\x18\x01 \x01(\bR\x02on\x12\x1d\n" +
@@ -10326,7 +10384,7 @@ const file_control_proto_rawDesc = "" +
 	"\x10FreeDisksRequest\x12\x16\n" +
 	"\x06remove\x18\x01 \x03(\tR\x06remove\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x02 \x01(\tR\trequestId2\xe0w\n" +
+	"request_id\x18\x02 \x01(\tR\trequestId2\xa7x\n" +
 	"\aControl\x12;\n" +
 	"\aGetRack\x12\x1a.slipway.v1.GetRackRequest\x1a\x14.slipway.v1.Document\x12=\n" +
 	"\fListTroubles\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12;\n" +
@@ -10508,7 +10566,8 @@ const file_control_proto_rawDesc = "" +
 	"\aGetNode\x12\x17.slipway.v1.NodeRequest\x1a\x14.slipway.v1.Document\x12:\n" +
 	"\tPlanDrain\x12\x17.slipway.v1.NodeRequest\x1a\x14.slipway.v1.Document\x12A\n" +
 	"\n" +
-	"UpdateNode\x12\x1d.slipway.v1.UpdateNodeRequest\x1a\x14.slipway.v1.Document\x128\n" +
+	"UpdateNode\x12\x1d.slipway.v1.UpdateNodeRequest\x1a\x14.slipway.v1.Document\x12E\n" +
+	"\fSpreadCopies\x12\x1f.slipway.v1.SpreadCopiesRequest\x1a\x14.slipway.v1.Document\x128\n" +
 	"\n" +
 	"RemoveNode\x12\x17.slipway.v1.NodeRequest\x1a\x11.slipway.v1.Empty\x12@\n" +
 	"\tListPools\x12\x1c.slipway.v1.ListPoolsRequest\x1a\x15.slipway.v1.Documents\x12;\n" +
@@ -10597,7 +10656,7 @@ func file_control_proto_rawDescGZIP() []byte {
 	return file_control_proto_rawDescData
 }
 
-var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 165)
+var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 166)
 var file_control_proto_goTypes = []any{
 	(*Empty)(nil),                             // 0: slipway.v1.Empty
 	(*Document)(nil),                          // 1: slipway.v1.Document
@@ -10686,109 +10745,110 @@ var file_control_proto_goTypes = []any{
 	(*ListRisksRequest)(nil),                  // 84: slipway.v1.ListRisksRequest
 	(*NodeRequest)(nil),                       // 85: slipway.v1.NodeRequest
 	(*UpdateNodeRequest)(nil),                 // 86: slipway.v1.UpdateNodeRequest
-	(*ListServersRequest)(nil),                // 87: slipway.v1.ListServersRequest
-	(*SetEncryptionRequest)(nil),              // 88: slipway.v1.SetEncryptionRequest
-	(*PlanUpgradeRequest)(nil),                // 89: slipway.v1.PlanUpgradeRequest
-	(*FinishUpgradeRequest)(nil),              // 90: slipway.v1.FinishUpgradeRequest
-	(*ServerRequest)(nil),                     // 91: slipway.v1.ServerRequest
-	(*ListAuthoritiesRequest)(nil),            // 92: slipway.v1.ListAuthoritiesRequest
-	(*RotateAuthorityRequest)(nil),            // 93: slipway.v1.RotateAuthorityRequest
-	(*BackupRequest)(nil),                     // 94: slipway.v1.BackupRequest
-	(*BackupChunk)(nil),                       // 95: slipway.v1.BackupChunk
-	(*ListImagesRequest)(nil),                 // 96: slipway.v1.ListImagesRequest
-	(*PushImageRequest)(nil),                  // 97: slipway.v1.PushImageRequest
-	(*ListCertificatesRequest)(nil),           // 98: slipway.v1.ListCertificatesRequest
-	(*PutCertificateRequest)(nil),             // 99: slipway.v1.PutCertificateRequest
-	(*CertificateRequest)(nil),                // 100: slipway.v1.CertificateRequest
-	(*UseCertificateRequest)(nil),             // 101: slipway.v1.UseCertificateRequest
-	(*GetCertificateAuthorityRequest)(nil),    // 102: slipway.v1.GetCertificateAuthorityRequest
-	(*PutCertificateAuthorityRequest)(nil),    // 103: slipway.v1.PutCertificateAuthorityRequest
-	(*RemoveCertificateAuthorityRequest)(nil), // 104: slipway.v1.RemoveCertificateAuthorityRequest
-	(*ListDNSProvidersRequest)(nil),           // 105: slipway.v1.ListDNSProvidersRequest
-	(*PutDNSProviderRequest)(nil),             // 106: slipway.v1.PutDNSProviderRequest
-	(*RemoveDNSProviderRequest)(nil),          // 107: slipway.v1.RemoveDNSProviderRequest
-	(*GetEdgeRequest)(nil),                    // 108: slipway.v1.GetEdgeRequest
-	(*PutAddressRequest)(nil),                 // 109: slipway.v1.PutAddressRequest
-	(*RemoveAddressRequest)(nil),              // 110: slipway.v1.RemoveAddressRequest
-	(*ListDrainsRequest)(nil),                 // 111: slipway.v1.ListDrainsRequest
-	(*PutDrainRequest)(nil),                   // 112: slipway.v1.PutDrainRequest
-	(*DrainRequest)(nil),                      // 113: slipway.v1.DrainRequest
-	(*PutChannelRequest)(nil),                 // 114: slipway.v1.PutChannelRequest
-	(*ChannelRequest)(nil),                    // 115: slipway.v1.ChannelRequest
-	(*SilenceRequest)(nil),                    // 116: slipway.v1.SilenceRequest
-	(*PublishConsoleRequest)(nil),             // 117: slipway.v1.PublishConsoleRequest
-	(*ListRegistriesRequest)(nil),             // 118: slipway.v1.ListRegistriesRequest
-	(*PutRegistryRequest)(nil),                // 119: slipway.v1.PutRegistryRequest
-	(*RemoveRegistryRequest)(nil),             // 120: slipway.v1.RemoveRegistryRequest
-	(*ListTokensRequest)(nil),                 // 121: slipway.v1.ListTokensRequest
-	(*CreateTokenRequest)(nil),                // 122: slipway.v1.CreateTokenRequest
-	(*CreateTokenReply)(nil),                  // 123: slipway.v1.CreateTokenReply
-	(*TokenRequest)(nil),                      // 124: slipway.v1.TokenRequest
-	(*RotateJoinTokenRequest)(nil),            // 125: slipway.v1.RotateJoinTokenRequest
-	(*GetLoginsRequest)(nil),                  // 126: slipway.v1.GetLoginsRequest
-	(*PutLoginProviderRequest)(nil),           // 127: slipway.v1.PutLoginProviderRequest
-	(*RemoveLoginProviderRequest)(nil),        // 128: slipway.v1.RemoveLoginProviderRequest
-	(*PutLoginRuleRequest)(nil),               // 129: slipway.v1.PutLoginRuleRequest
-	(*LoginNameRequest)(nil),                  // 130: slipway.v1.LoginNameRequest
-	(*GetLoginProviderRequest)(nil),           // 131: slipway.v1.GetLoginProviderRequest
-	(*BeginLoginRequest)(nil),                 // 132: slipway.v1.BeginLoginRequest
-	(*BeginLoginReply)(nil),                   // 133: slipway.v1.BeginLoginReply
-	(*FinishLoginRequest)(nil),                // 134: slipway.v1.FinishLoginRequest
-	(*LoginReply)(nil),                        // 135: slipway.v1.LoginReply
-	(*BeginDeviceLoginRequest)(nil),           // 136: slipway.v1.BeginDeviceLoginRequest
-	(*DeviceLoginRequest)(nil),                // 137: slipway.v1.DeviceLoginRequest
-	(*LogInJobRequest)(nil),                   // 138: slipway.v1.LogInJobRequest
-	(*GetCallerRequest)(nil),                  // 139: slipway.v1.GetCallerRequest
-	(*OpenConsoleRequest)(nil),                // 140: slipway.v1.OpenConsoleRequest
-	(*SignInRequest)(nil),                     // 141: slipway.v1.SignInRequest
-	(*SignOutRequest)(nil),                    // 142: slipway.v1.SignOutRequest
-	(*PassReply)(nil),                         // 143: slipway.v1.PassReply
-	(*ListPoolsRequest)(nil),                  // 144: slipway.v1.ListPoolsRequest
-	(*PutPoolRequest)(nil),                    // 145: slipway.v1.PutPoolRequest
-	(*ListProcessesRequest)(nil),              // 146: slipway.v1.ListProcessesRequest
-	(*RunRequest)(nil),                        // 147: slipway.v1.RunRequest
-	(*Frame)(nil),                             // 148: slipway.v1.Frame
-	(*Open)(nil),                              // 149: slipway.v1.Open
-	(*Resize)(nil),                            // 150: slipway.v1.Resize
-	(*Exit)(nil),                              // 151: slipway.v1.Exit
-	(*Failure)(nil),                           // 152: slipway.v1.Failure
-	(*DisksRequest)(nil),                      // 153: slipway.v1.DisksRequest
-	(*FreeDisksRequest)(nil),                  // 154: slipway.v1.FreeDisksRequest
-	nil,                                       // 155: slipway.v1.ApplyRackRequest.SecretsEntry
-	nil,                                       // 156: slipway.v1.SetPreviewsRequest.SetEntry
-	nil,                                       // 157: slipway.v1.CloneAppRequest.EnvEntry
-	nil,                                       // 158: slipway.v1.EnvReply.EnvEntry
-	nil,                                       // 159: slipway.v1.SetEnvRequest.SetEntry
-	nil,                                       // 160: slipway.v1.WhatIfRequest.SetEntry
-	nil,                                       // 161: slipway.v1.NewScale.CountsEntry
-	nil,                                       // 162: slipway.v1.UpdateNodeRequest.LabelsEntry
-	nil,                                       // 163: slipway.v1.PutDNSProviderRequest.VariablesEntry
-	nil,                                       // 164: slipway.v1.RunRequest.EnvEntry
+	(*SpreadCopiesRequest)(nil),               // 87: slipway.v1.SpreadCopiesRequest
+	(*ListServersRequest)(nil),                // 88: slipway.v1.ListServersRequest
+	(*SetEncryptionRequest)(nil),              // 89: slipway.v1.SetEncryptionRequest
+	(*PlanUpgradeRequest)(nil),                // 90: slipway.v1.PlanUpgradeRequest
+	(*FinishUpgradeRequest)(nil),              // 91: slipway.v1.FinishUpgradeRequest
+	(*ServerRequest)(nil),                     // 92: slipway.v1.ServerRequest
+	(*ListAuthoritiesRequest)(nil),            // 93: slipway.v1.ListAuthoritiesRequest
+	(*RotateAuthorityRequest)(nil),            // 94: slipway.v1.RotateAuthorityRequest
+	(*BackupRequest)(nil),                     // 95: slipway.v1.BackupRequest
+	(*BackupChunk)(nil),                       // 96: slipway.v1.BackupChunk
+	(*ListImagesRequest)(nil),                 // 97: slipway.v1.ListImagesRequest
+	(*PushImageRequest)(nil),                  // 98: slipway.v1.PushImageRequest
+	(*ListCertificatesRequest)(nil),           // 99: slipway.v1.ListCertificatesRequest
+	(*PutCertificateRequest)(nil),             // 100: slipway.v1.PutCertificateRequest
+	(*CertificateRequest)(nil),                // 101: slipway.v1.CertificateRequest
+	(*UseCertificateRequest)(nil),             // 102: slipway.v1.UseCertificateRequest
+	(*GetCertificateAuthorityRequest)(nil),    // 103: slipway.v1.GetCertificateAuthorityRequest
+	(*PutCertificateAuthorityRequest)(nil),    // 104: slipway.v1.PutCertificateAuthorityRequest
+	(*RemoveCertificateAuthorityRequest)(nil), // 105: slipway.v1.RemoveCertificateAuthorityRequest
+	(*ListDNSProvidersRequest)(nil),           // 106: slipway.v1.ListDNSProvidersRequest
+	(*PutDNSProviderRequest)(nil),             // 107: slipway.v1.PutDNSProviderRequest
+	(*RemoveDNSProviderRequest)(nil),          // 108: slipway.v1.RemoveDNSProviderRequest
+	(*GetEdgeRequest)(nil),                    // 109: slipway.v1.GetEdgeRequest
+	(*PutAddressRequest)(nil),                 // 110: slipway.v1.PutAddressRequest
+	(*RemoveAddressRequest)(nil),              // 111: slipway.v1.RemoveAddressRequest
+	(*ListDrainsRequest)(nil),                 // 112: slipway.v1.ListDrainsRequest
+	(*PutDrainRequest)(nil),                   // 113: slipway.v1.PutDrainRequest
+	(*DrainRequest)(nil),                      // 114: slipway.v1.DrainRequest
+	(*PutChannelRequest)(nil),                 // 115: slipway.v1.PutChannelRequest
+	(*ChannelRequest)(nil),                    // 116: slipway.v1.ChannelRequest
+	(*SilenceRequest)(nil),                    // 117: slipway.v1.SilenceRequest
+	(*PublishConsoleRequest)(nil),             // 118: slipway.v1.PublishConsoleRequest
+	(*ListRegistriesRequest)(nil),             // 119: slipway.v1.ListRegistriesRequest
+	(*PutRegistryRequest)(nil),                // 120: slipway.v1.PutRegistryRequest
+	(*RemoveRegistryRequest)(nil),             // 121: slipway.v1.RemoveRegistryRequest
+	(*ListTokensRequest)(nil),                 // 122: slipway.v1.ListTokensRequest
+	(*CreateTokenRequest)(nil),                // 123: slipway.v1.CreateTokenRequest
+	(*CreateTokenReply)(nil),                  // 124: slipway.v1.CreateTokenReply
+	(*TokenRequest)(nil),                      // 125: slipway.v1.TokenRequest
+	(*RotateJoinTokenRequest)(nil),            // 126: slipway.v1.RotateJoinTokenRequest
+	(*GetLoginsRequest)(nil),                  // 127: slipway.v1.GetLoginsRequest
+	(*PutLoginProviderRequest)(nil),           // 128: slipway.v1.PutLoginProviderRequest
+	(*RemoveLoginProviderRequest)(nil),        // 129: slipway.v1.RemoveLoginProviderRequest
+	(*PutLoginRuleRequest)(nil),               // 130: slipway.v1.PutLoginRuleRequest
+	(*LoginNameRequest)(nil),                  // 131: slipway.v1.LoginNameRequest
+	(*GetLoginProviderRequest)(nil),           // 132: slipway.v1.GetLoginProviderRequest
+	(*BeginLoginRequest)(nil),                 // 133: slipway.v1.BeginLoginRequest
+	(*BeginLoginReply)(nil),                   // 134: slipway.v1.BeginLoginReply
+	(*FinishLoginRequest)(nil),                // 135: slipway.v1.FinishLoginRequest
+	(*LoginReply)(nil),                        // 136: slipway.v1.LoginReply
+	(*BeginDeviceLoginRequest)(nil),           // 137: slipway.v1.BeginDeviceLoginRequest
+	(*DeviceLoginRequest)(nil),                // 138: slipway.v1.DeviceLoginRequest
+	(*LogInJobRequest)(nil),                   // 139: slipway.v1.LogInJobRequest
+	(*GetCallerRequest)(nil),                  // 140: slipway.v1.GetCallerRequest
+	(*OpenConsoleRequest)(nil),                // 141: slipway.v1.OpenConsoleRequest
+	(*SignInRequest)(nil),                     // 142: slipway.v1.SignInRequest
+	(*SignOutRequest)(nil),                    // 143: slipway.v1.SignOutRequest
+	(*PassReply)(nil),                         // 144: slipway.v1.PassReply
+	(*ListPoolsRequest)(nil),                  // 145: slipway.v1.ListPoolsRequest
+	(*PutPoolRequest)(nil),                    // 146: slipway.v1.PutPoolRequest
+	(*ListProcessesRequest)(nil),              // 147: slipway.v1.ListProcessesRequest
+	(*RunRequest)(nil),                        // 148: slipway.v1.RunRequest
+	(*Frame)(nil),                             // 149: slipway.v1.Frame
+	(*Open)(nil),                              // 150: slipway.v1.Open
+	(*Resize)(nil),                            // 151: slipway.v1.Resize
+	(*Exit)(nil),                              // 152: slipway.v1.Exit
+	(*Failure)(nil),                           // 153: slipway.v1.Failure
+	(*DisksRequest)(nil),                      // 154: slipway.v1.DisksRequest
+	(*FreeDisksRequest)(nil),                  // 155: slipway.v1.FreeDisksRequest
+	nil,                                       // 156: slipway.v1.ApplyRackRequest.SecretsEntry
+	nil,                                       // 157: slipway.v1.SetPreviewsRequest.SetEntry
+	nil,                                       // 158: slipway.v1.CloneAppRequest.EnvEntry
+	nil,                                       // 159: slipway.v1.EnvReply.EnvEntry
+	nil,                                       // 160: slipway.v1.SetEnvRequest.SetEntry
+	nil,                                       // 161: slipway.v1.WhatIfRequest.SetEntry
+	nil,                                       // 162: slipway.v1.NewScale.CountsEntry
+	nil,                                       // 163: slipway.v1.UpdateNodeRequest.LabelsEntry
+	nil,                                       // 164: slipway.v1.PutDNSProviderRequest.VariablesEntry
+	nil,                                       // 165: slipway.v1.RunRequest.EnvEntry
 }
 var file_control_proto_depIdxs = []int32{
-	155, // 0: slipway.v1.ApplyRackRequest.secrets:type_name -> slipway.v1.ApplyRackRequest.SecretsEntry
-	156, // 1: slipway.v1.SetPreviewsRequest.set:type_name -> slipway.v1.SetPreviewsRequest.SetEntry
-	157, // 2: slipway.v1.CloneAppRequest.env:type_name -> slipway.v1.CloneAppRequest.EnvEntry
+	156, // 0: slipway.v1.ApplyRackRequest.secrets:type_name -> slipway.v1.ApplyRackRequest.SecretsEntry
+	157, // 1: slipway.v1.SetPreviewsRequest.set:type_name -> slipway.v1.SetPreviewsRequest.SetEntry
+	158, // 2: slipway.v1.CloneAppRequest.env:type_name -> slipway.v1.CloneAppRequest.EnvEntry
 	57,  // 3: slipway.v1.HasSourceReply.pieces:type_name -> slipway.v1.SourcePiece
-	158, // 4: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
-	159, // 5: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
+	159, // 4: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
+	160, // 5: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
 	81,  // 6: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
 	82,  // 7: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
-	160, // 8: slipway.v1.WhatIfRequest.set:type_name -> slipway.v1.WhatIfRequest.SetEntry
-	161, // 9: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
-	162, // 10: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
-	163, // 11: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
-	132, // 12: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
-	164, // 13: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
-	149, // 14: slipway.v1.Frame.open:type_name -> slipway.v1.Open
-	150, // 15: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
-	151, // 16: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
-	152, // 17: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
+	161, // 8: slipway.v1.WhatIfRequest.set:type_name -> slipway.v1.WhatIfRequest.SetEntry
+	162, // 9: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
+	163, // 10: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
+	164, // 11: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
+	133, // 12: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
+	165, // 13: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
+	150, // 14: slipway.v1.Frame.open:type_name -> slipway.v1.Open
+	151, // 15: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
+	152, // 16: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
+	153, // 17: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
 	3,   // 18: slipway.v1.Control.GetRack:input_type -> slipway.v1.GetRackRequest
 	8,   // 19: slipway.v1.Control.ListTroubles:input_type -> slipway.v1.AppRequest
 	6,   // 20: slipway.v1.Control.Events:input_type -> slipway.v1.EventsRequest
-	153, // 21: slipway.v1.Control.GetDisks:input_type -> slipway.v1.DisksRequest
-	154, // 22: slipway.v1.Control.FreeDisks:input_type -> slipway.v1.FreeDisksRequest
+	154, // 21: slipway.v1.Control.GetDisks:input_type -> slipway.v1.DisksRequest
+	155, // 22: slipway.v1.Control.FreeDisks:input_type -> slipway.v1.FreeDisksRequest
 	3,   // 23: slipway.v1.Control.ExportRack:input_type -> slipway.v1.GetRackRequest
 	4,   // 24: slipway.v1.Control.ApplyRack:input_type -> slipway.v1.ApplyRackRequest
 	7,   // 25: slipway.v1.Control.ListApps:input_type -> slipway.v1.ListAppsRequest
@@ -10931,11 +10991,11 @@ var file_control_proto_depIdxs = []int32{
 	0,   // 162: slipway.v1.Control.ListQueues:input_type -> slipway.v1.Empty
 	44,  // 163: slipway.v1.Control.PutQueue:input_type -> slipway.v1.QueueRequest
 	44,  // 164: slipway.v1.Control.RemoveQueue:input_type -> slipway.v1.QueueRequest
-	146, // 165: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
+	147, // 165: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
 	23,  // 166: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
 	23,  // 167: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
-	147, // 168: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
-	148, // 169: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
+	148, // 168: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
+	149, // 169: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
 	23,  // 170: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
 	41,  // 171: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
 	79,  // 172: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
@@ -10946,306 +11006,308 @@ var file_control_proto_depIdxs = []int32{
 	85,  // 177: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
 	85,  // 178: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
 	86,  // 179: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
-	85,  // 180: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
-	144, // 181: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
-	145, // 182: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
-	87,  // 183: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
-	91,  // 184: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
-	89,  // 185: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
-	90,  // 186: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
-	3,   // 187: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
-	88,  // 188: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
-	92,  // 189: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
-	93,  // 190: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
-	94,  // 191: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
-	3,   // 192: slipway.v1.Control.GetKeptRelease:input_type -> slipway.v1.GetRackRequest
-	32,  // 193: slipway.v1.Control.UploadReleaseFile:input_type -> slipway.v1.UploadReleaseFileRequest
-	31,  // 194: slipway.v1.Control.KeepRelease:input_type -> slipway.v1.KeepReleaseRequest
-	33,  // 195: slipway.v1.Control.ReadReleaseFile:input_type -> slipway.v1.ReleaseFileRequest
-	96,  // 196: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
-	97,  // 197: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
-	118, // 198: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
-	119, // 199: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
-	120, // 200: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
-	98,  // 201: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
-	99,  // 202: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
-	100, // 203: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
-	100, // 204: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
-	101, // 205: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
-	102, // 206: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
-	103, // 207: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
-	104, // 208: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
-	105, // 209: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
-	106, // 210: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
-	107, // 211: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
-	108, // 212: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
-	109, // 213: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
-	110, // 214: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
-	111, // 215: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
-	112, // 216: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
-	113, // 217: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
-	113, // 218: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
-	8,   // 219: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
-	114, // 220: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
-	115, // 221: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
-	115, // 222: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
-	116, // 223: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
-	117, // 224: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
-	121, // 225: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
-	122, // 226: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
-	124, // 227: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
-	125, // 228: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
-	126, // 229: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
-	127, // 230: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
-	128, // 231: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
-	129, // 232: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
-	130, // 233: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
-	130, // 234: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
-	130, // 235: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
-	131, // 236: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
-	132, // 237: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
-	134, // 238: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
-	136, // 239: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
-	137, // 240: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
-	137, // 241: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
-	138, // 242: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
-	139, // 243: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
-	122, // 244: slipway.v1.Control.Invite:input_type -> slipway.v1.CreateTokenRequest
-	140, // 245: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
-	141, // 246: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
-	142, // 247: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
-	1,   // 248: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
-	2,   // 249: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
-	1,   // 250: slipway.v1.Control.Events:output_type -> slipway.v1.Document
-	1,   // 251: slipway.v1.Control.GetDisks:output_type -> slipway.v1.Document
-	1,   // 252: slipway.v1.Control.FreeDisks:output_type -> slipway.v1.Document
-	1,   // 253: slipway.v1.Control.ExportRack:output_type -> slipway.v1.Document
-	1,   // 254: slipway.v1.Control.ApplyRack:output_type -> slipway.v1.Document
-	2,   // 255: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
-	1,   // 256: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
-	1,   // 257: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
-	0,   // 258: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
-	0,   // 259: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
-	0,   // 260: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
-	2,   // 261: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
-	1,   // 262: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
-	0,   // 263: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
-	1,   // 264: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
-	0,   // 265: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
-	1,   // 266: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
-	0,   // 267: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
-	1,   // 268: slipway.v1.Control.StopApp:output_type -> slipway.v1.Document
-	1,   // 269: slipway.v1.Control.StartApp:output_type -> slipway.v1.Document
-	1,   // 270: slipway.v1.Control.RenameApp:output_type -> slipway.v1.Document
-	1,   // 271: slipway.v1.Control.GetManifest:output_type -> slipway.v1.Document
-	1,   // 272: slipway.v1.Control.ChangeManifest:output_type -> slipway.v1.Document
-	1,   // 273: slipway.v1.Control.ListTemplates:output_type -> slipway.v1.Document
-	1,   // 274: slipway.v1.Control.GetTemplate:output_type -> slipway.v1.Document
-	1,   // 275: slipway.v1.Control.ListCatalogues:output_type -> slipway.v1.Document
-	0,   // 276: slipway.v1.Control.PutCatalogue:output_type -> slipway.v1.Empty
-	2,   // 277: slipway.v1.Control.ListSharedVariables:output_type -> slipway.v1.Documents
-	0,   // 278: slipway.v1.Control.PutSharedVariable:output_type -> slipway.v1.Empty
-	0,   // 279: slipway.v1.Control.RemoveSharedVariable:output_type -> slipway.v1.Empty
-	0,   // 280: slipway.v1.Control.SetRackDomain:output_type -> slipway.v1.Empty
-	1,   // 281: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
-	1,   // 282: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
-	1,   // 283: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
-	1,   // 284: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
-	2,   // 285: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
-	2,   // 286: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
-	1,   // 287: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
-	1,   // 288: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
-	1,   // 289: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
-	1,   // 290: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
-	0,   // 291: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
-	1,   // 292: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
-	1,   // 293: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
-	2,   // 294: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
-	1,   // 295: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
-	0,   // 296: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
-	2,   // 297: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
-	1,   // 298: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
-	1,   // 299: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
-	1,   // 300: slipway.v1.Control.PruneVolume:output_type -> slipway.v1.Document
-	1,   // 301: slipway.v1.Control.BeginRestore:output_type -> slipway.v1.Document
-	1,   // 302: slipway.v1.Control.BeginClone:output_type -> slipway.v1.Document
-	2,   // 303: slipway.v1.Control.ListOperations:output_type -> slipway.v1.Documents
-	1,   // 304: slipway.v1.Control.GetOperation:output_type -> slipway.v1.Document
-	1,   // 305: slipway.v1.Control.CancelOperation:output_type -> slipway.v1.Document
-	2,   // 306: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
-	1,   // 307: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
-	2,   // 308: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
-	2,   // 309: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
-	1,   // 310: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
-	2,   // 311: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
-	0,   // 312: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
-	2,   // 313: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
-	2,   // 314: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
-	1,   // 315: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
-	56,  // 316: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
-	59,  // 317: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
-	1,   // 318: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
-	2,   // 319: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
-	1,   // 320: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
-	68,  // 321: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
-	1,   // 322: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
-	148, // 323: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
-	2,   // 324: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
-	1,   // 325: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
-	1,   // 326: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
-	72,  // 327: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
-	1,   // 328: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
-	1,   // 329: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
-	1,   // 330: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
-	1,   // 331: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
-	2,   // 332: slipway.v1.Control.ListPipelines:output_type -> slipway.v1.Documents
-	0,   // 333: slipway.v1.Control.SetPipeline:output_type -> slipway.v1.Empty
-	0,   // 334: slipway.v1.Control.FreezeApp:output_type -> slipway.v1.Empty
-	1,   // 335: slipway.v1.Control.PromoteFrom:output_type -> slipway.v1.Document
-	1,   // 336: slipway.v1.Control.Propose:output_type -> slipway.v1.Document
-	2,   // 337: slipway.v1.Control.ListProposals:output_type -> slipway.v1.Documents
-	1,   // 338: slipway.v1.Control.GetProposal:output_type -> slipway.v1.Document
-	1,   // 339: slipway.v1.Control.ApproveProposal:output_type -> slipway.v1.Document
-	1,   // 340: slipway.v1.Control.RejectProposal:output_type -> slipway.v1.Document
-	1,   // 341: slipway.v1.Control.Deploy:output_type -> slipway.v1.Document
-	1,   // 342: slipway.v1.Control.WaitForDeploy:output_type -> slipway.v1.Document
-	2,   // 343: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
-	1,   // 344: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
-	1,   // 345: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
-	2,   // 346: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
-	1,   // 347: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
-	0,   // 348: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
-	2,   // 349: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
-	0,   // 350: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
-	1,   // 351: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
-	2,   // 352: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
-	1,   // 353: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
-	1,   // 354: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
-	0,   // 355: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
-	68,  // 356: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
-	0,   // 357: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
-	1,   // 358: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
-	1,   // 359: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
-	1,   // 360: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
-	1,   // 361: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
-	1,   // 362: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
-	1,   // 363: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
-	1,   // 364: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
-	1,   // 365: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
-	0,   // 366: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
-	0,   // 367: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
-	1,   // 368: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
-	1,   // 369: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
-	1,   // 370: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
-	0,   // 371: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
-	2,   // 372: slipway.v1.Control.ListGitHosts:output_type -> slipway.v1.Documents
-	2,   // 373: slipway.v1.Control.ListRepositories:output_type -> slipway.v1.Documents
-	1,   // 374: slipway.v1.Control.PutGitHost:output_type -> slipway.v1.Document
-	0,   // 375: slipway.v1.Control.RemoveGitHost:output_type -> slipway.v1.Empty
-	2,   // 376: slipway.v1.Control.ListGit:output_type -> slipway.v1.Documents
-	1,   // 377: slipway.v1.Control.ConnectGit:output_type -> slipway.v1.Document
-	0,   // 378: slipway.v1.Control.DisconnectGit:output_type -> slipway.v1.Empty
-	1,   // 379: slipway.v1.Control.DeployGit:output_type -> slipway.v1.Document
-	0,   // 380: slipway.v1.Control.SetPreviews:output_type -> slipway.v1.Empty
-	0,   // 381: slipway.v1.Control.ApprovePreview:output_type -> slipway.v1.Empty
-	0,   // 382: slipway.v1.Control.PauseGit:output_type -> slipway.v1.Empty
-	18,  // 383: slipway.v1.Control.VisitPreview:output_type -> slipway.v1.VisitPreviewReply
-	2,   // 384: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
-	1,   // 385: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
-	2,   // 386: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
-	1,   // 387: slipway.v1.Control.RunJob:output_type -> slipway.v1.Document
-	2,   // 388: slipway.v1.Control.ListJobs:output_type -> slipway.v1.Documents
-	1,   // 389: slipway.v1.Control.GetJob:output_type -> slipway.v1.Document
-	1,   // 390: slipway.v1.Control.CancelJob:output_type -> slipway.v1.Document
-	1,   // 391: slipway.v1.Control.RetryJob:output_type -> slipway.v1.Document
-	2,   // 392: slipway.v1.Control.ListQueues:output_type -> slipway.v1.Documents
-	0,   // 393: slipway.v1.Control.PutQueue:output_type -> slipway.v1.Empty
-	0,   // 394: slipway.v1.Control.RemoveQueue:output_type -> slipway.v1.Empty
-	2,   // 395: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
-	1,   // 396: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
-	0,   // 397: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
-	1,   // 398: slipway.v1.Control.Run:output_type -> slipway.v1.Document
-	148, // 399: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
-	1,   // 400: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
-	1,   // 401: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
-	1,   // 402: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
-	1,   // 403: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
-	2,   // 404: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
-	2,   // 405: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
-	2,   // 406: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
-	1,   // 407: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
-	1,   // 408: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
-	1,   // 409: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
-	0,   // 410: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
-	2,   // 411: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
-	1,   // 412: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
-	2,   // 413: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
-	0,   // 414: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
-	1,   // 415: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
-	1,   // 416: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
-	1,   // 417: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
-	1,   // 418: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
-	2,   // 419: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
-	2,   // 420: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
-	95,  // 421: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
-	1,   // 422: slipway.v1.Control.GetKeptRelease:output_type -> slipway.v1.Document
-	59,  // 423: slipway.v1.Control.UploadReleaseFile:output_type -> slipway.v1.UploadSourceReply
-	0,   // 424: slipway.v1.Control.KeepRelease:output_type -> slipway.v1.Empty
-	95,  // 425: slipway.v1.Control.ReadReleaseFile:output_type -> slipway.v1.BackupChunk
-	2,   // 426: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
-	2,   // 427: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
-	2,   // 428: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
-	1,   // 429: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
-	0,   // 430: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
-	2,   // 431: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
-	1,   // 432: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
-	0,   // 433: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
-	0,   // 434: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
-	0,   // 435: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
-	1,   // 436: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
-	1,   // 437: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
-	0,   // 438: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
-	2,   // 439: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
-	1,   // 440: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
-	0,   // 441: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
-	1,   // 442: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
-	0,   // 443: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
-	0,   // 444: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
-	2,   // 445: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
-	1,   // 446: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
-	0,   // 447: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
-	2,   // 448: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
-	1,   // 449: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
-	1,   // 450: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
-	0,   // 451: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
-	0,   // 452: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
-	1,   // 453: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
-	0,   // 454: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
-	2,   // 455: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
-	123, // 456: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
-	0,   // 457: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
-	123, // 458: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
-	1,   // 459: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
-	1,   // 460: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
-	0,   // 461: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
-	1,   // 462: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
-	0,   // 463: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
-	0,   // 464: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
-	0,   // 465: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
-	1,   // 466: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
-	133, // 467: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
-	135, // 468: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
-	1,   // 469: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
-	1,   // 470: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
-	0,   // 471: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
-	135, // 472: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
-	1,   // 473: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
-	143, // 474: slipway.v1.Control.Invite:output_type -> slipway.v1.PassReply
-	143, // 475: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
-	143, // 476: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
-	0,   // 477: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
-	248, // [248:478] is the sub-list for method output_type
-	18,  // [18:248] is the sub-list for method input_type
+	87,  // 180: slipway.v1.Control.SpreadCopies:input_type -> slipway.v1.SpreadCopiesRequest
+	85,  // 181: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
+	145, // 182: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
+	146, // 183: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
+	88,  // 184: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
+	92,  // 185: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
+	90,  // 186: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
+	91,  // 187: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
+	3,   // 188: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
+	89,  // 189: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
+	93,  // 190: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
+	94,  // 191: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
+	95,  // 192: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
+	3,   // 193: slipway.v1.Control.GetKeptRelease:input_type -> slipway.v1.GetRackRequest
+	32,  // 194: slipway.v1.Control.UploadReleaseFile:input_type -> slipway.v1.UploadReleaseFileRequest
+	31,  // 195: slipway.v1.Control.KeepRelease:input_type -> slipway.v1.KeepReleaseRequest
+	33,  // 196: slipway.v1.Control.ReadReleaseFile:input_type -> slipway.v1.ReleaseFileRequest
+	97,  // 197: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
+	98,  // 198: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
+	119, // 199: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
+	120, // 200: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
+	121, // 201: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
+	99,  // 202: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
+	100, // 203: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
+	101, // 204: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
+	101, // 205: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
+	102, // 206: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
+	103, // 207: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
+	104, // 208: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
+	105, // 209: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
+	106, // 210: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
+	107, // 211: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
+	108, // 212: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
+	109, // 213: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
+	110, // 214: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
+	111, // 215: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
+	112, // 216: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
+	113, // 217: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
+	114, // 218: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
+	114, // 219: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
+	8,   // 220: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
+	115, // 221: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
+	116, // 222: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
+	116, // 223: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
+	117, // 224: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
+	118, // 225: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
+	122, // 226: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
+	123, // 227: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
+	125, // 228: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
+	126, // 229: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
+	127, // 230: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
+	128, // 231: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
+	129, // 232: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
+	130, // 233: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
+	131, // 234: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
+	131, // 235: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
+	131, // 236: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
+	132, // 237: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
+	133, // 238: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
+	135, // 239: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
+	137, // 240: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
+	138, // 241: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	138, // 242: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	139, // 243: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
+	140, // 244: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
+	123, // 245: slipway.v1.Control.Invite:input_type -> slipway.v1.CreateTokenRequest
+	141, // 246: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
+	142, // 247: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
+	143, // 248: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
+	1,   // 249: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
+	2,   // 250: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
+	1,   // 251: slipway.v1.Control.Events:output_type -> slipway.v1.Document
+	1,   // 252: slipway.v1.Control.GetDisks:output_type -> slipway.v1.Document
+	1,   // 253: slipway.v1.Control.FreeDisks:output_type -> slipway.v1.Document
+	1,   // 254: slipway.v1.Control.ExportRack:output_type -> slipway.v1.Document
+	1,   // 255: slipway.v1.Control.ApplyRack:output_type -> slipway.v1.Document
+	2,   // 256: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
+	1,   // 257: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
+	1,   // 258: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
+	0,   // 259: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
+	0,   // 260: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
+	0,   // 261: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
+	2,   // 262: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
+	1,   // 263: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
+	0,   // 264: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
+	1,   // 265: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
+	0,   // 266: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
+	1,   // 267: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
+	0,   // 268: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
+	1,   // 269: slipway.v1.Control.StopApp:output_type -> slipway.v1.Document
+	1,   // 270: slipway.v1.Control.StartApp:output_type -> slipway.v1.Document
+	1,   // 271: slipway.v1.Control.RenameApp:output_type -> slipway.v1.Document
+	1,   // 272: slipway.v1.Control.GetManifest:output_type -> slipway.v1.Document
+	1,   // 273: slipway.v1.Control.ChangeManifest:output_type -> slipway.v1.Document
+	1,   // 274: slipway.v1.Control.ListTemplates:output_type -> slipway.v1.Document
+	1,   // 275: slipway.v1.Control.GetTemplate:output_type -> slipway.v1.Document
+	1,   // 276: slipway.v1.Control.ListCatalogues:output_type -> slipway.v1.Document
+	0,   // 277: slipway.v1.Control.PutCatalogue:output_type -> slipway.v1.Empty
+	2,   // 278: slipway.v1.Control.ListSharedVariables:output_type -> slipway.v1.Documents
+	0,   // 279: slipway.v1.Control.PutSharedVariable:output_type -> slipway.v1.Empty
+	0,   // 280: slipway.v1.Control.RemoveSharedVariable:output_type -> slipway.v1.Empty
+	0,   // 281: slipway.v1.Control.SetRackDomain:output_type -> slipway.v1.Empty
+	1,   // 282: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
+	1,   // 283: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
+	1,   // 284: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
+	1,   // 285: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
+	2,   // 286: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
+	2,   // 287: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
+	1,   // 288: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
+	1,   // 289: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
+	1,   // 290: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
+	1,   // 291: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
+	0,   // 292: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
+	1,   // 293: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
+	1,   // 294: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
+	2,   // 295: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
+	1,   // 296: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
+	0,   // 297: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
+	2,   // 298: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
+	1,   // 299: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
+	1,   // 300: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
+	1,   // 301: slipway.v1.Control.PruneVolume:output_type -> slipway.v1.Document
+	1,   // 302: slipway.v1.Control.BeginRestore:output_type -> slipway.v1.Document
+	1,   // 303: slipway.v1.Control.BeginClone:output_type -> slipway.v1.Document
+	2,   // 304: slipway.v1.Control.ListOperations:output_type -> slipway.v1.Documents
+	1,   // 305: slipway.v1.Control.GetOperation:output_type -> slipway.v1.Document
+	1,   // 306: slipway.v1.Control.CancelOperation:output_type -> slipway.v1.Document
+	2,   // 307: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
+	1,   // 308: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
+	2,   // 309: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
+	2,   // 310: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
+	1,   // 311: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
+	2,   // 312: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
+	0,   // 313: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
+	2,   // 314: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
+	2,   // 315: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
+	1,   // 316: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
+	56,  // 317: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
+	59,  // 318: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
+	1,   // 319: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
+	2,   // 320: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
+	1,   // 321: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
+	68,  // 322: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
+	1,   // 323: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
+	149, // 324: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
+	2,   // 325: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
+	1,   // 326: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
+	1,   // 327: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
+	72,  // 328: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
+	1,   // 329: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
+	1,   // 330: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
+	1,   // 331: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
+	1,   // 332: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
+	2,   // 333: slipway.v1.Control.ListPipelines:output_type -> slipway.v1.Documents
+	0,   // 334: slipway.v1.Control.SetPipeline:output_type -> slipway.v1.Empty
+	0,   // 335: slipway.v1.Control.FreezeApp:output_type -> slipway.v1.Empty
+	1,   // 336: slipway.v1.Control.PromoteFrom:output_type -> slipway.v1.Document
+	1,   // 337: slipway.v1.Control.Propose:output_type -> slipway.v1.Document
+	2,   // 338: slipway.v1.Control.ListProposals:output_type -> slipway.v1.Documents
+	1,   // 339: slipway.v1.Control.GetProposal:output_type -> slipway.v1.Document
+	1,   // 340: slipway.v1.Control.ApproveProposal:output_type -> slipway.v1.Document
+	1,   // 341: slipway.v1.Control.RejectProposal:output_type -> slipway.v1.Document
+	1,   // 342: slipway.v1.Control.Deploy:output_type -> slipway.v1.Document
+	1,   // 343: slipway.v1.Control.WaitForDeploy:output_type -> slipway.v1.Document
+	2,   // 344: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
+	1,   // 345: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
+	1,   // 346: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
+	2,   // 347: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
+	1,   // 348: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
+	0,   // 349: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
+	2,   // 350: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
+	0,   // 351: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
+	1,   // 352: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
+	2,   // 353: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
+	1,   // 354: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
+	1,   // 355: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
+	0,   // 356: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
+	68,  // 357: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
+	0,   // 358: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
+	1,   // 359: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
+	1,   // 360: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
+	1,   // 361: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
+	1,   // 362: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
+	1,   // 363: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
+	1,   // 364: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
+	1,   // 365: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
+	1,   // 366: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
+	0,   // 367: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
+	0,   // 368: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
+	1,   // 369: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
+	1,   // 370: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
+	1,   // 371: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
+	0,   // 372: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
+	2,   // 373: slipway.v1.Control.ListGitHosts:output_type -> slipway.v1.Documents
+	2,   // 374: slipway.v1.Control.ListRepositories:output_type -> slipway.v1.Documents
+	1,   // 375: slipway.v1.Control.PutGitHost:output_type -> slipway.v1.Document
+	0,   // 376: slipway.v1.Control.RemoveGitHost:output_type -> slipway.v1.Empty
+	2,   // 377: slipway.v1.Control.ListGit:output_type -> slipway.v1.Documents
+	1,   // 378: slipway.v1.Control.ConnectGit:output_type -> slipway.v1.Document
+	0,   // 379: slipway.v1.Control.DisconnectGit:output_type -> slipway.v1.Empty
+	1,   // 380: slipway.v1.Control.DeployGit:output_type -> slipway.v1.Document
+	0,   // 381: slipway.v1.Control.SetPreviews:output_type -> slipway.v1.Empty
+	0,   // 382: slipway.v1.Control.ApprovePreview:output_type -> slipway.v1.Empty
+	0,   // 383: slipway.v1.Control.PauseGit:output_type -> slipway.v1.Empty
+	18,  // 384: slipway.v1.Control.VisitPreview:output_type -> slipway.v1.VisitPreviewReply
+	2,   // 385: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
+	1,   // 386: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
+	2,   // 387: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
+	1,   // 388: slipway.v1.Control.RunJob:output_type -> slipway.v1.Document
+	2,   // 389: slipway.v1.Control.ListJobs:output_type -> slipway.v1.Documents
+	1,   // 390: slipway.v1.Control.GetJob:output_type -> slipway.v1.Document
+	1,   // 391: slipway.v1.Control.CancelJob:output_type -> slipway.v1.Document
+	1,   // 392: slipway.v1.Control.RetryJob:output_type -> slipway.v1.Document
+	2,   // 393: slipway.v1.Control.ListQueues:output_type -> slipway.v1.Documents
+	0,   // 394: slipway.v1.Control.PutQueue:output_type -> slipway.v1.Empty
+	0,   // 395: slipway.v1.Control.RemoveQueue:output_type -> slipway.v1.Empty
+	2,   // 396: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
+	1,   // 397: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
+	0,   // 398: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
+	1,   // 399: slipway.v1.Control.Run:output_type -> slipway.v1.Document
+	149, // 400: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
+	1,   // 401: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
+	1,   // 402: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
+	1,   // 403: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
+	1,   // 404: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
+	2,   // 405: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
+	2,   // 406: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
+	2,   // 407: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
+	1,   // 408: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
+	1,   // 409: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
+	1,   // 410: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
+	1,   // 411: slipway.v1.Control.SpreadCopies:output_type -> slipway.v1.Document
+	0,   // 412: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
+	2,   // 413: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
+	1,   // 414: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
+	2,   // 415: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
+	0,   // 416: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
+	1,   // 417: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
+	1,   // 418: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
+	1,   // 419: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
+	1,   // 420: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
+	2,   // 421: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
+	2,   // 422: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
+	96,  // 423: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
+	1,   // 424: slipway.v1.Control.GetKeptRelease:output_type -> slipway.v1.Document
+	59,  // 425: slipway.v1.Control.UploadReleaseFile:output_type -> slipway.v1.UploadSourceReply
+	0,   // 426: slipway.v1.Control.KeepRelease:output_type -> slipway.v1.Empty
+	96,  // 427: slipway.v1.Control.ReadReleaseFile:output_type -> slipway.v1.BackupChunk
+	2,   // 428: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
+	2,   // 429: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
+	2,   // 430: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
+	1,   // 431: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
+	0,   // 432: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
+	2,   // 433: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
+	1,   // 434: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
+	0,   // 435: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
+	0,   // 436: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
+	0,   // 437: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
+	1,   // 438: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
+	1,   // 439: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
+	0,   // 440: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
+	2,   // 441: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
+	1,   // 442: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
+	0,   // 443: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
+	1,   // 444: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
+	0,   // 445: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
+	0,   // 446: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
+	2,   // 447: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
+	1,   // 448: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
+	0,   // 449: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
+	2,   // 450: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
+	1,   // 451: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
+	1,   // 452: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
+	0,   // 453: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
+	0,   // 454: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
+	1,   // 455: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
+	0,   // 456: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
+	2,   // 457: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
+	124, // 458: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
+	0,   // 459: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
+	124, // 460: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
+	1,   // 461: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
+	1,   // 462: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
+	0,   // 463: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
+	1,   // 464: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
+	0,   // 465: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
+	0,   // 466: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
+	0,   // 467: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
+	1,   // 468: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
+	134, // 469: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
+	136, // 470: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
+	1,   // 471: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
+	1,   // 472: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
+	0,   // 473: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
+	136, // 474: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
+	1,   // 475: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
+	144, // 476: slipway.v1.Control.Invite:output_type -> slipway.v1.PassReply
+	144, // 477: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
+	144, // 478: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
+	0,   // 479: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
+	249, // [249:480] is the sub-list for method output_type
+	18,  // [18:249] is the sub-list for method input_type
 	18,  // [18:18] is the sub-list for extension type_name
 	18,  // [18:18] is the sub-list for extension extendee
 	0,   // [0:18] is the sub-list for field type_name
@@ -11267,7 +11329,7 @@ func file_control_proto_init() {
 		(*WhatIfRequest_Deploy)(nil),
 	}
 	file_control_proto_msgTypes[86].OneofWrappers = []any{}
-	file_control_proto_msgTypes[148].OneofWrappers = []any{
+	file_control_proto_msgTypes[149].OneofWrappers = []any{
 		(*Frame_Open)(nil),
 		(*Frame_Stdin)(nil),
 		(*Frame_StdinClose)(nil),
@@ -11287,7 +11349,7 @@ func file_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_control_proto_rawDesc), len(file_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   165,
+			NumMessages:   166,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -188,6 +188,7 @@ const (
 	Control_GetNode_FullMethodName                    = "/slipway.v1.Control/GetNode"
 	Control_PlanDrain_FullMethodName                  = "/slipway.v1.Control/PlanDrain"
 	Control_UpdateNode_FullMethodName                 = "/slipway.v1.Control/UpdateNode"
+	Control_SpreadCopies_FullMethodName               = "/slipway.v1.Control/SpreadCopies"
 	Control_RemoveNode_FullMethodName                 = "/slipway.v1.Control/RemoveNode"
 	Control_ListPools_FullMethodName                  = "/slipway.v1.Control/ListPools"
 	Control_PutPool_FullMethodName                    = "/slipway.v1.Control/PutPool"
@@ -457,6 +458,8 @@ type ControlClient interface {
 	// PlanDrain says what a drain would do to each process; nothing is changed.
 	PlanDrain(ctx context.Context, in *NodeRequest, opts ...grpc.CallOption) (*Document, error)
 	UpdateNode(ctx context.Context, in *UpdateNodeRequest, opts ...grpc.CallOption) (*Document, error)
+	// SpreadCopies moves the next copy that is spread unevenly, unless one is moving already.
+	SpreadCopies(ctx context.Context, in *SpreadCopiesRequest, opts ...grpc.CallOption) (*Document, error)
 	// RemoveNode forgets a node that is down, or that runs nothing.
 	RemoveNode(ctx context.Context, in *NodeRequest, opts ...grpc.CallOption) (*Empty, error)
 	ListPools(ctx context.Context, in *ListPoolsRequest, opts ...grpc.CallOption) (*Documents, error)
@@ -2249,6 +2252,16 @@ func (c *controlClient) UpdateNode(ctx context.Context, in *UpdateNodeRequest, o
 	return out, nil
 }
 
+func (c *controlClient) SpreadCopies(ctx context.Context, in *SpreadCopiesRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_SpreadCopies_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *controlClient) RemoveNode(ctx context.Context, in *NodeRequest, opts ...grpc.CallOption) (*Empty, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Empty)
@@ -3152,6 +3165,8 @@ type ControlServer interface {
 	// PlanDrain says what a drain would do to each process; nothing is changed.
 	PlanDrain(context.Context, *NodeRequest) (*Document, error)
 	UpdateNode(context.Context, *UpdateNodeRequest) (*Document, error)
+	// SpreadCopies moves the next copy that is spread unevenly, unless one is moving already.
+	SpreadCopies(context.Context, *SpreadCopiesRequest) (*Document, error)
 	// RemoveNode forgets a node that is down, or that runs nothing.
 	RemoveNode(context.Context, *NodeRequest) (*Empty, error)
 	ListPools(context.Context, *ListPoolsRequest) (*Documents, error)
@@ -3752,6 +3767,9 @@ func (UnimplementedControlServer) PlanDrain(context.Context, *NodeRequest) (*Doc
 }
 func (UnimplementedControlServer) UpdateNode(context.Context, *UpdateNodeRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method UpdateNode not implemented")
+}
+func (UnimplementedControlServer) SpreadCopies(context.Context, *SpreadCopiesRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method SpreadCopies not implemented")
 }
 func (UnimplementedControlServer) RemoveNode(context.Context, *NodeRequest) (*Empty, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveNode not implemented")
@@ -6815,6 +6833,24 @@ func _Control_UpdateNode_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Control_SpreadCopies_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SpreadCopiesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).SpreadCopies(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_SpreadCopies_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).SpreadCopies(ctx, req.(*SpreadCopiesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Control_RemoveNode_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(NodeRequest)
 	if err := dec(in); err != nil {
@@ -8621,6 +8657,10 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "UpdateNode",
 			Handler:    _Control_UpdateNode_Handler,
+		},
+		{
+			MethodName: "SpreadCopies",
+			Handler:    _Control_SpreadCopies_Handler,
 		},
 		{
 			MethodName: "RemoveNode",

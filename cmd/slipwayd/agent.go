@@ -175,10 +175,7 @@ func runAgent(ctx context.Context, p paths, f agentFlags, j joinFlags, log *slog
 	group.Go(func() error { return watchServer(running, p, m.localAddr, f.lostAddr) })
 	group.Go(func() error { return runNode(running, m, p, f, j, cloud, log) })
 	err = group.Wait()
-	if errors.Is(err, errShutDown) {
-		return nil
-	}
-	if err != nil && ctx.Err() == nil && !errors.Is(err, errRestart) {
+	if err != nil && ctx.Err() == nil && !errors.Is(err, errRestart) && !errors.Is(err, errShutDown) {
 		m.report(ctx, f, err)
 	}
 	return err

@@ -121,8 +121,12 @@ func dev(ctx context.Context, p paths, s serverFlags, a agentFlags, own *ownLine
 			group.Go(func() error { return whenSpaceAllows(ctx, func() error { return writeReady(p, ready) }) })
 			return nil
 		}
-		return runAgent(ctx, p, a, joinFlags{servers: []string{srv.GRPCAddr()}, token: token, http: s.httpPort,
+		err = runAgent(ctx, p, a, joinFlags{servers: []string{srv.GRPCAddr()}, token: token, http: s.httpPort,
 			https: s.httpsPort, serving: serving}, own.of("agent"))
+		if errors.Is(err, errShutDown) {
+			return nil // the server keeps running
+		}
+		return err
 	})
 	err = group.Wait()
 	return errors.Join(err, os.RemoveAll(p.readyFile()))

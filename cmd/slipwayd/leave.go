@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -32,7 +33,7 @@ func standInCommand() *cobra.Command {
 			"that its processes keep running and are not replaced. The command returns\n" +
 			"immediately, and leaves a background process that the next agent stops.\n\n" +
 			"The slipway-agent unit runs this command before it stops the agent. It does\n" +
-			"nothing after a crash, or while the machine is shutting down.",
+			"nothing after a crash or a drain, or while the machine is shutting down.",
 		Example: "  slipwayd stand-in && kill AGENT",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			p, err := locatePaths(dir)
@@ -41,6 +42,8 @@ func standInCommand() *cobra.Command {
 				return err
 			case now:
 				return standIn(cmd.Context(), p)
+			case os.Getenv("EXIT_STATUS") == strconv.Itoa(exitDrained):
+				return nil
 			case result != "" && (result != "success" || shutsDown(cmd.Context())), !exists(p.Run):
 				return nil
 			}
@@ -83,8 +86,9 @@ func drainCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "drain", Short: "Drain this node and stop its processes, before the machine shuts down", Args: cobra.NoArgs,
 		Long: "Drain this node for up to two minutes, stop the remaining processes with their\n" +
-			"own stop signal and grace period, and then stop the agent. The node accepts\n" +
-			"processes again when an agent next starts.\n\n" +
+			"own stop signal and grace period, and then stop the agent. The agent stays\n" +
+			"stopped until you reboot or run `systemctl start slipway-agent`, and the node\n" +
+			"then accepts processes again.\n\n" +
 			"The slipway-drain unit runs this command at every reboot and power-off. If that\n" +
 			"unit is stopped at any other time, the command does nothing.",
 		Example: "  slipwayd drain && poweroff",
@@ -117,8 +121,11 @@ func askToShutDown(ctx context.Context, p paths, out io.Writer) error {
 	return nil
 }
 
-// errShutDown ends an agent whose machine shuts down.
-var errShutDown = errors.New("the machine shuts down")
+// errShutDown ends an agent after slipwayd drain.
+var errShutDown = errors.New("the node is drained, and its agent has stopped")
+
+// exitDrained is the exit code for errShutDown. The agent's unit names it, so that systemd does not undo the drain.
+const exitDrained = 4
 
 // awaitShutdown returns errShutDown when the node has done what slipwayd drain asks for, or nil when ctx ends.
 func awaitShutdown(ctx context.Context, p paths, node *agent.Node) error {
@@ -141,6 +148,7 @@ func awaitShutdown(ctx context.Context, p paths, node *agent.Node) error {
 	if ctx.Err() != nil {
 		return nil
 	}
-	fmt.Fprintln(conn, "This node runs no process any more.")
+	fmt.Fprintln(conn, "This node runs no process any more, and its agent has stopped.")
+	fmt.Fprintln(conn, "To use the node again, reboot it or run: systemctl start slipway-agent")
 	return errShutDown
 }

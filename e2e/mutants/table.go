@@ -128,7 +128,7 @@ var Mutants = []Mutant{
 	{"a successor starts before the lease has ended", "server/steps/displace/silent.go",
 		"return p.silentFor(n, lease.Wait)", "return p.silentFor(n, lease.Wait/2)", promises},
 	{"a displaced copy stops before its successor is ready", "server/steps/stops/gate.go",
-		"if s.ready+s.standIns >= s.target {", "if s.live+s.standIns > s.target {", promises},
+		"if r.ready+r.standIns >= r.wanted {", "if r.ready+r.standIns >= r.wanted-1 {", promises},
 	{"the last copy that serves is stopped", "server/steps/stops/gate.go", "s.inService > s.minimum && s.serving > 1",
 		"s.inService > s.minimum", Finder{"./server", "TestWhatTheGateGrants"}},
 	{"a router leaves its visitors to an unhealthy one", "agent/router/peers/health.go",

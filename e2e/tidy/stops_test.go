@@ -13,8 +13,7 @@ import (
 func TestEveryStopHasACause(t *testing.T) {
 	stops := []string{"StopProcess", "DisplaceCopies", "DesiredMove", "api.Stop"}
 	optional := []string{"StopDeployment", "StopRestart", "StopDrain", "StopLiveness", "StopRebalancing", "StopReplaced"}
-	gated := []string{"server", "scheduler", "server/steps/rollout", "server/steps/displace", "server/steps/drain",
-		"server/steps/turns"}
+	gated := []string{"server", "scheduler", "server/steps/rollout", "server/steps/displace", "server/steps/turns"}
 	found := 0
 	for _, s := range tree(t) {
 		ast.Inspect(s.file, func(n ast.Node) bool {

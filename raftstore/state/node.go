@@ -199,12 +199,12 @@ func (cmd SetNodeStatus) apply(c *change) *api.Error {
 func registeredNode(n api.Node, old *api.Node, subnet string, at time.Time) api.Node {
 	n.Status, n.Since, n.Subnet, n.Rebooting = api.NodeReady, at, subnet, old != nil && old.Rebooting
 	n.Stopping = false // an agent that still shuts down says so again
-	n.Conditions, n.Outage, n.Outages = nil, nil, nil
+	n.Conditions, n.Outage, n.Outages, n.DrainDeadline = nil, nil, nil, time.Time{}
 	if old != nil {
 		n.Conditions, n.Outages = old.Conditions, old.Outages
 		n.Unowned, n.LastRepair = old.Unowned, old.LastRepair
 		n.Pool, n.Labels = old.Pool, old.Labels
-		n.Cordoned, n.Draining = old.Cordoned, old.Draining
+		n.Cordoned, n.Draining, n.DrainDeadline = old.Cordoned, old.Draining, old.DrainDeadline
 		n.RoutesAcked, n.RoutesDraining = old.RoutesAcked, old.RoutesDraining
 		n.Disk, n.Twins, n.WireGuard, n.Paths = old.Disk, old.Twins, old.WireGuard, old.Paths
 		if !rebooted(old, &n) {

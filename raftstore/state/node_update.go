@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"slipway/api"
 )
@@ -49,6 +50,8 @@ type UpdateNode struct {
 	Node     api.NodeID
 	Cordoned *bool
 	Draining *bool
+	// Deadline is that of the drain; zero keeps it. It ends with the drain.
+	Deadline time.Time `json:",omitzero" since:"15"`
 	Pool     *api.PoolName
 	Labels   map[string]string // nil keeps them
 	// Label sets some labels, Unlabel removes some; the others stay.
@@ -66,6 +69,9 @@ func (u UpdateNode) Apply(n *api.Node) *api.Error {
 	}
 	if u.Draining != nil {
 		n.Draining = *u.Draining
+	}
+	if !u.Deadline.IsZero() || !n.Draining {
+		n.DrainDeadline = u.Deadline
 	}
 	if u.Pool != nil {
 		n.Pool = *u.Pool

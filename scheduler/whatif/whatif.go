@@ -21,6 +21,7 @@ type question struct {
 	in      scheduler.Input
 	keys    map[api.ServiceKey]bool // services to schedule
 	results map[api.ServiceKey]*api.WhatIfService
+	evicted []api.Eviction
 }
 
 // Try applies a change to a copy of the state and schedules until nothing changes any more. Processes start and stop
@@ -52,6 +53,10 @@ func Try(s scheduler.State, services []*api.Service, ch api.Change, in scheduler
 			slices.Sort(r.Nodes)
 			out.Services = append(out.Services, *r)
 		}
+	}
+	for _, e := range w.evicted {
+		e.Unplaced = e.Kind == api.KindService && w.missing(api.ServiceKey{App: e.App, Service: e.Service}) > 0
+		out.Evictions = append(out.Evictions, e)
 	}
 	return out, nil
 }
@@ -226,6 +231,10 @@ func (w *question) apply(plan api.Plan) []api.NodeID {
 		}
 		w.o.end(p, api.StateExited, api.DesiredStop, s.Reason)
 		touched = append(touched, p.Node)
+		if plan.Evicted[p.ID] && w.o.bornID[p.ID] == nil {
+			w.evicted = append(w.evicted,
+				api.Eviction{Process: p.ID, App: p.App, Service: p.Service, Kind: p.Kind, Node: p.Node, Reason: s.Reason})
+		}
 		if plan.Evicted[p.ID] && p.Kind == api.KindService {
 			w.keys[p.Key()] = true
 			w.result(p.Key()).Preempted++

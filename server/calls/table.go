@@ -271,6 +271,8 @@ var (
 	UpdateNode = one[pb.UpdateNodeRequest, api.Node]("UpdateNode", admin, begins(api.OpDrain))
 	RemoveNode = done[pb.NodeRequest]("RemoveNode", admin,
 		none("it records that a machine is gone, which no operation can delay"))
+	SpreadCopies = one[pb.SpreadCopiesRequest, api.Spreading]("SpreadCopies", admin,
+		none("it moves only copies without data, of apps that are not being deployed"))
 	ListPools = many[pb.ListPoolsRequest, pools.Pool]("ListPools", read, reads)
 	PutPool   = one[pb.PutPoolRequest, pools.Pool]("PutPool", admin, begins(api.OpDrain))
 )

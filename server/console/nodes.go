@@ -138,6 +138,9 @@ func drainItems(plan *api.DrainPlan, names map[api.NodeID]string) (items []item)
 		}
 		items = append(items, one)
 	}
+	for _, e := range plan.Evictions {
+		items = append(items, item{"bad", "is evicted", fmt.Sprintf("%s/%s", e.App, e.Service), e.String()})
+	}
 	for _, v := range plan.Volumes {
 		one := item{"warn", "moves", fmt.Sprintf("volume %s (app %s)", v.Volume, v.App), "to " + names[v.To]}
 		if v.Stays {

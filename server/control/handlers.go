@@ -188,6 +188,7 @@ func (s *Server) Handlers() []calls.Handler {
 		calls.GetNode.Handle(s.GetNode),
 		calls.PlanDrain.Handle(s.PlanDrain),
 		calls.UpdateNode.Handle(s.UpdateNode),
+		calls.SpreadCopies.Handle(s.SpreadCopies),
 		calls.RemoveNode.Handle(s.RemoveNode),
 		calls.ListPools.Handle(s.ListPools),
 		calls.PutPool.Handle(s.PutPool),

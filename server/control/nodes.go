@@ -70,12 +70,18 @@ func (s *Server) GetNode(ctx context.Context, r *pb.NodeRequest) (*api.NodeInfo,
 
 // UpdateNode changes the settings of a node that operators control.
 func (s *Server) UpdateNode(ctx context.Context, r *pb.UpdateNodeRequest) (*api.Node, error) {
-	_, n, err := s.readNode(ctx, r.GetNode())
+	v, n, err := s.readNode(ctx, r.GetNode())
 	if err != nil {
 		return nil, err
 	}
 	cmd := state.UpdateNode{Node: n.ID, Cordoned: r.Cordoned, Draining: r.Draining,
 		Label: r.GetLabels(), Unlabel: r.GetUnlabel()}
+	if r.DeadlineSeconds != nil {
+		if err := checkDeadline(v, n, r); err != nil {
+			return nil, err
+		}
+		cmd.Deadline = s.cfg.Now().Add(time.Duration(r.GetDeadlineSeconds()) * time.Second)
+	}
 	if r.Pool != nil {
 		pool := api.PoolName(r.GetPool())
 		if err := api.CheckName("pool", r.GetPool()); err != nil {
@@ -97,6 +103,52 @@ func (s *Server) UpdateNode(ctx context.Context, r *pb.UpdateNodeRequest) (*api.
 		return nil, err
 	}
 	return s.shown(ctx, n), nil
+}
+
+// deadlineDaysMax limits the deadline of a drain.
+const deadlineDaysMax = 365
+
+// checkDeadline returns an error if a request cannot set the deadline of a drain.
+func checkDeadline(v *state.View, n *api.Node, r *pb.UpdateNodeRequest) error {
+	switch seconds := r.GetDeadlineSeconds(); {
+	case !r.GetDraining():
+		return api.Errorf(api.CodeInvalid, "node %s: only a drain can have a deadline; set draining too", n.Name)
+	case seconds < 0 || seconds > deadlineDaysMax*24*60*60:
+		return api.Errorf(api.CodeInvalid, "node %s: the deadline must be between 0 and %d days", n.Name, deadlineDaysMax)
+	case v.Format() < state.FormatV06:
+		return api.Errorf(api.CodeConflict, "node %s: a drain cannot have a deadline until the rack's upgrade is "+
+			"finished; drain without one, or run: slipway rack upgrade --finish", n.Name)
+	}
+	return nil
+}
+
+// SpreadCopies moves the next copy that is spread unevenly, unless one is moving already.
+func (s *Server) SpreadCopies(ctx context.Context, r *pb.SpreadCopiesRequest) (*api.Spreading, error) {
+	v, err := s.read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if v.Format() < state.FormatV05 {
+		return nil, api.Errorf(api.CodeConflict,
+			"the rack cannot rebalance copies until its upgrade is finished; run: slipway rack upgrade --finish")
+	}
+	out := &api.Spreading{Moving: []api.ProcessID{}}
+	for p := range v.LiveProcesses() {
+		n, ok := v.Node(p.Node)
+		if ok && p.Displaced == api.DisplacedMoving && n.Eligible() && n.Conditions.With(api.NodeEffectEvacuate) == nil {
+			out.Moving = append(out.Moving, p.ID)
+		}
+	}
+	if len(out.Moving) > 0 {
+		return out, nil
+	}
+	move, ok := s.cfg.Spread(v, s.cfg.Now())
+	if !ok {
+		return out, nil
+	}
+	out.Moving = move.Processes
+	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "spread", move)
+	return out, err
 }
 
 // RemoveNode removes a node that is silent or runs nothing from the rack.

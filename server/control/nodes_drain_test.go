@@ -110,7 +110,7 @@ func TestPlanDrain(t *testing.T) {
 		"first1 elsewhere, downtime false 0s: ; ",
 		"going1 nowhere, downtime false 0s: it is already stopping; ",
 		"last1 elsewhere, downtime true 14s: deployment.minimum allows it to stop before its replacement starts, and there is no other copy; ",
-		"logs1 nowhere, downtime false 0s: it runs once on every node, so it only stops here; ",
+		"logs1 nowhere, downtime false 0s: it runs on every node, so it stops when this node's other processes have ended; ",
 		"one1 elsewhere, downtime true 34s: it is a singleton: it stops before its replacement starts; ",
 		"run1 nowhere, downtime false 0s: the drain waits until it ends by itself; ",
 		"web1 elsewhere, downtime false 0s: ; ",

@@ -198,6 +198,7 @@ func (s *Server) WhatIf(ctx context.Context, r *pb.WhatIfRequest) (*api.WhatIf, 
 	if w.Plan, err = s.dryRun(ctx, v, r); err != nil {
 		return nil, err
 	}
+	w.Evictions = s.visibleEvictions(ctx, w.Evictions)
 	all := len(w.Services)
 	w.Services = slices.DeleteFunc(w.Services, func(x api.WhatIfService) bool {
 		return !s.cfg.Callers.Visible(ctx, x.App)
@@ -225,4 +226,9 @@ func (s *Server) whatIfApp(ctx context.Context, v *state.View, r *pb.WhatIfReque
 		return err
 	}
 	return nil
+}
+
+// visibleEvictions returns the evictions in the apps that the caller may see.
+func (s *Server) visibleEvictions(ctx context.Context, all []api.Eviction) []api.Eviction {
+	return slices.DeleteFunc(all, func(e api.Eviction) bool { return !s.cfg.Callers.Visible(ctx, e.App) })
 }

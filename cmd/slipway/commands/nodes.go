@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -198,8 +199,17 @@ func (s CLI) nodeInfo(ctx context.Context, node string) error {
 	}
 	return s.Print(info, func() error {
 		n, total := info.Node, info.Node.Available()
-		err := s.PrintFields("ID", string(n.ID), "Name", n.Name, "Status", nodeStatus(n), "Since", s.Ago(n.Since), "Problem",
+		awaited, err := drainStatus(ctx, rack, info)
+		if err != nil {
+			return err
+		}
+		deadline := ""
+		if !n.DrainDeadline.IsZero() {
+			deadline = n.DrainDeadline.UTC().Format(time.DateTime) + " UTC"
+		}
+		err = s.PrintFields("ID", string(n.ID), "Name", n.Name, "Status", nodeStatus(n), "Since", s.Ago(n.Since), "Problem",
 			n.Problem, "Conditions", conditionLines(n), "Ending", n.Ending, "Pool", string(n.Pool),
+			"Drain waits for", awaited, "Drain deadline", deadline,
 			"Labels", strings.Join(pairs(n.Labels), " "), "Address", n.Addr, "Version", n.Version,
 			"CPU", fmt.Sprintf("%s of %s reserved", info.Used.CPU, total.CPU),
 			"Memory", fmt.Sprintf("%s of %s reserved", info.Used.Memory, total.Memory),

@@ -13,6 +13,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/cmd/slipway/machines"
 	"slipway/cmd/slipway/shell"
 )
 
@@ -22,30 +23,47 @@ const (
 	drainReasonDelay = 3 * time.Second        // without a change, before the reason is printed
 )
 
+// drainFlags has the flags of a drain.
+type drainFlags struct {
+	yes, wait, noWait, downtime bool
+	deadline                    *time.Duration // nil for none
+}
+
 func (s CLI) drainCommand() *cobra.Command {
-	yes, wait, noWait := false, true, false
-	c := s.NewCommand(shell.Command{
+	var f drainFlags
+	var deadline time.Duration
+	var c *cobra.Command
+	c = s.NewCommand(shell.Command{
 		Use: "drain NODE", Aliases: []string{"terminate"}, Names: shell.NodeNames,
 		Short: "Move a node's processes to other nodes", Args: shell.Between(1, 1),
 		Long: "Move a node's processes to other nodes, for example before maintenance. The\n" +
 			"command shows what will happen to each process and asks for confirmation.\n\n" +
 			"Services move within the limits of deployment.minimum and deployment.maximum,\n" +
-			"as in a deployment. One-off processes and builds are allowed to finish.\n" +
-			"Databases and volumes are copied while they run, and pause only while the last\n" +
-			"changes are copied. If no other node has capacity for them, they keep running\n" +
-			"where they are.\n\n" +
+			"even while they are being deployed. Services that run on every node stop last.\n" +
+			"If copies on other nodes would be evicted to make room, the command lists them\n" +
+			"and requires --allow-downtime.\n\n" +
+			"One-off processes and builds are allowed to finish. Databases and volumes are\n" +
+			"copied while they run, and pause only while the last changes are copied. If no\n" +
+			"other node has capacity for them, they keep running where they are.\n\n" +
+			"With --deadline, the rack stops whatever has not left by then, even if it has no\n" +
+			"replacement. Databases and services with volumes are never stopped this way.\n\n" +
 			"The command exits when everything else has moved, and floating addresses and\n" +
 			"DNS records point to other nodes. The drain continues even if you press Ctrl-C.\n" +
 			"The node fails load balancers' health checks and gets no new processes until\n" +
 			"you run `slipway nodes uncordon`.",
-		Example: "  slipway nodes drain n3\n  slipway nodes drain n3 --yes --no-wait --reason \"new disk\"",
+		Example: "  slipway nodes drain n3\n  slipway nodes drain n3 --yes --no-wait --deadline 1h --reason \"new disk\"",
 		Run: func(ctx context.Context, args []string) error {
-			return s.drain(ctx, args[0], yes, wait && !noWait)
+			if c.Flags().Changed("deadline") {
+				f.deadline = &deadline
+			}
+			return s.drain(ctx, args[0], f)
 		},
 	})
-	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
-	c.Flags().BoolVarP(&wait, "wait", "w", true, "wait until the processes have moved")
-	c.Flags().BoolVar(&noWait, "no-wait", false, "do not wait")
+	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation")
+	c.Flags().BoolVarP(&f.wait, "wait", "w", true, "wait until the processes have moved")
+	c.Flags().BoolVar(&f.noWait, "no-wait", false, "do not wait")
+	c.Flags().BoolVar(&f.downtime, "allow-downtime", false, "drain even if that evicts copies from other nodes")
+	shell.DurationVar(c.Flags(), &deadline, "deadline", 0, "stop the processes that have not left after this long")
 	return c
 }
 
@@ -56,7 +74,7 @@ type drained struct {
 	Drained bool          `json:"drained"` // the node is empty
 }
 
-func (s CLI) drain(ctx context.Context, node string, yes, wait bool) error {
+func (s CLI) drain(ctx context.Context, node string, f drainFlags) error {
 	rack, err := s.Connect(ctx)
 	if err != nil {
 		return err
@@ -77,17 +95,19 @@ func (s CLI) drain(ctx context.Context, node string, yes, wait bool) error {
 		s.Say("Clients will keep coming to node %s, by %s", n.Name, line)
 	}
 	s.sayLossesOn(ctx, rack, &info)
-	if !yes && !n.Draining && len(doc.Plan.Moves)+len(doc.Plan.Volumes) > 0 {
-		if err := s.Confirm(ctx, fmt.Sprintf("Drain node %s?", n.Name)); err != nil {
-			return err
-		}
+	if err := s.confirmDrain(ctx, n, doc.Plan, f); err != nil {
+		return err
 	}
 	began := s.Now()
 	err = s.Step("Draining node "+n.Name, func() (string, error) {
-		_, err := rack.UpdateNode(ctx, string(n.ID), client.NodeChange{Draining: new(true)})
+		now, err := rack.UpdateNode(ctx, string(n.ID), client.NodeChange{Draining: new(true), Deadline: f.deadline})
+		if err == nil && f.deadline != nil && now.DrainDeadline.IsZero() {
+			err = api.Errorf(api.CodeConflict, "node %s is draining, but without a deadline, because the rack is too old "+
+				"for that; to cancel the drain: slipway nodes uncordon %s", n.Name, n.ID)
+		}
 		return "", err
 	})
-	if err == nil && wait {
+	if err == nil && f.wait && !f.noWait {
 		w := &drainWatch{s: s, rack: rack, info: info, plan: doc.Plan, printed: map[string]bool{}, changed: s.Now()}
 		if err = w.await(ctx); err == nil {
 			doc.Drained = len(stayingOf(w.plan))+len(movable(w.info))+len(w.info.Traffic) == 0
@@ -100,7 +120,34 @@ func (s CLI) drain(ctx context.Context, node string, yes, wait bool) error {
 	return s.Print(doc, shell.Nothing)
 }
 
-// stayingOf returns the services whose copies stay on a node, because their volumes are there.
+// confirmDrain says what a drain would stop without a replacement, and returns an error unless the user accepts that.
+func (s CLI) confirmDrain(ctx context.Context, n api.Node, plan api.DrainPlan, f drainFlags) error {
+	if err := machines.CheckEvictions(n.Name, plan); err != nil && !f.downtime && !n.Draining {
+		return err
+	}
+	for _, e := range plan.Evictions {
+		s.Say("Eviction: %s.", shell.OneLine(e.String()))
+	}
+	if f.deadline != nil {
+		s.Say("What has not left after %s will be stopped, except for databases and services with volumes.",
+			shell.FormatDuration(*f.deadline))
+	}
+	if f.yes || n.Draining && f.deadline == nil || len(plan.Moves)+len(plan.Volumes) == 0 {
+		return nil
+	}
+	return s.Confirm(ctx, fmt.Sprintf("Drain node %s?", n.Name))
+}
+
+// drainStatus describes what the drain of a node is waiting for, one reason a line; "" if the node does not drain.
+func drainStatus(ctx context.Context, rack *client.Client, info api.NodeInfo) (string, error) {
+	if !info.Node.Draining {
+		return "", nil
+	}
+	plan, err := rack.PlanDrain(ctx, string(info.Node.ID))
+	return strings.Join(awaitedBy(info, plan), "\n"), err
+}
+
+// stayingOf returns the services whose copies stay on a node.
 func stayingOf(plan api.DrainPlan) map[api.ServiceKey]bool {
 	staying := map[api.ServiceKey]bool{}
 	for _, m := range plan.Moves {
@@ -221,7 +268,7 @@ func (w *drainWatch) await(ctx context.Context) error {
 // blocked says why the drain cannot finish, once only copies are left that fit on no other node.
 func (w *drainWatch) blocked() string {
 	i := slices.IndexFunc(w.plan.Moves, func(m api.DrainMove) bool { return m.Wait != "" && !m.Stays })
-	if i < 0 || w.plan.Leaving() != "" || w.s.Now().Sub(w.left) < drainReasonDelay {
+	if i < 0 || !w.info.Node.DrainDeadline.IsZero() || w.plan.Leaving() != "" || w.s.Now().Sub(w.left) < drainReasonDelay {
 		return ""
 	}
 	m := w.plan.Moves[i]
@@ -248,6 +295,13 @@ func (w *drainWatch) poll(ctx context.Context) (bool, error) {
 	}
 	if !info.Node.Draining {
 		return false, api.Errorf(api.CodeConflict, "the drain of node %s was cancelled", info.Node.Name)
+	}
+	if len(info.Processes) < len(w.info.Processes) && len(stayingOf(w.plan)) > 0 { // what stayed may be free to go now
+		plan, err := w.rack.PlanDrain(ctx, string(info.Node.ID))
+		if err != nil {
+			return false, err
+		}
+		w.plan = plan
 	}
 	there := w.leaving(info.Processes)
 	for _, id := range slices.Sorted(maps.Keys(w.running)) {
@@ -315,25 +369,28 @@ func (w *drainWatch) explain(ctx context.Context) error {
 		return err
 	}
 	w.plan = plan
-	for _, text := range trafficLines(w.info.Traffic, false) {
+	for _, text := range awaitedBy(w.info, plan) {
 		if !w.printed[text] {
 			w.printed[text] = true
 			w.s.Say("Waiting: %s", text)
 		}
 	}
-	for _, r := range movable(w.info) {
-		v := volumeIn(plan, r.ID)
-		if text := dataOf(&r) + ": " + v.Reason; v.Reason != "" && !v.Stays && !w.printed[text] {
-			w.printed[text] = true
-			w.s.Say("Waiting: %s", shell.OneLine(text))
+	return nil
+}
+
+// awaitedBy returns what the drain of a node is waiting for.
+func awaitedBy(info api.NodeInfo, plan api.DrainPlan) []string {
+	lines := trafficLines(info.Traffic, false)
+	for _, r := range movable(info) {
+		if v := volumeIn(plan, r.ID); v.Reason != "" && !v.Stays {
+			lines = append(lines, shell.OneLine(dataOf(&r)+": "+v.Reason))
 		}
 	}
 	for _, m := range plan.Moves {
-		text := fmt.Sprintf("%s/%s %s: %s", m.App, m.Service, m.Process, cmp.Or(m.Wait, m.Reason))
-		if (m.Wait != "" || m.Reason != "") && !m.Stays && !w.printed[text] {
-			w.printed[text] = true
-			w.s.Say("Waiting: %s", shell.OneLine(text))
+		if !m.Stays {
+			why := cmp.Or(m.Wait, m.Reason, "it has not been replaced yet")
+			lines = append(lines, shell.OneLine(fmt.Sprintf("%s/%s %s: %s", m.App, m.Service, m.Process, why)))
 		}
 	}
-	return nil
+	return lines
 }

@@ -56,7 +56,7 @@ func (s CLI) rebootCommand() *cobra.Command {
 	shell.DurationVar(c.Flags(), &in.Grace, "grace", 30*time.Second,
 		"minimum time between starting the drain and rebooting, so that load balancers and DNS can react")
 	c.Flags().BoolVar(&in.Downtime, "allow-downtime", false,
-		"reboot a node even if some of its processes cannot be moved")
+		"reboot a node even if some of its processes cannot be moved, or would evict others")
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	roundFlags(c, &in.Reach)
 	sshFlags(c, &options, 15*time.Minute)
@@ -72,9 +72,10 @@ func (s CLI) spreadCommand() *cobra.Command {
 		Long: "Rebalance services across the nodes, for example after a drain or after adding\n" +
 			"nodes. A copy moves if its node has at least two more copies of the service\n" +
 			"than another node with free capacity.\n\n" +
-			"Copies move one at a time: each finishes its requests and is then replaced, so\n" +
-			"the service briefly runs with one copy fewer. Services are skipped if they have\n" +
-			"volumes or if any of their copies is not ready.",
+			"The rack also does this by itself, but slowly. Copies move one at a time, and\n" +
+			"each keeps serving until its replacement is ready. Services are skipped if they\n" +
+			"have volumes, if deployment.maximum allows no extra copy, or if any of their\n" +
+			"copies is not ready.",
 		Run: func(ctx context.Context, _ []string) error {
 			moved, err := machines.Spread(ctx, s.Shell, machines.Options{Timeout: spreadMax})
 			if err != nil {

@@ -318,22 +318,6 @@ func TestWhatADrainWaitsFor(t *testing.T) {
 	}
 }
 
-func TestMoves(t *testing.T) {
-	// Each letter is a copy on the node of that name; a capital one is not ready.
-	for _, c := range []struct{ copies, target, want string }{
-		{"aaaaaaab", "c", "a"}, {"aab", "c", "a"}, {"aab", "b", ""}, {"abb", "c", "b"}, {"ab", "c", ""}, {"aaA", "c", ""}, {"aaa", "a", ""},
-	} {
-		var copies []replica
-		for i, letter := range c.copies {
-			node := strings.ToLower(string(letter))
-			copies = append(copies, replica{api.ProcessID(fmt.Sprint(node, i)), api.NodeID(node), node == string(letter)})
-		}
-		if id, ok := nextMove(copies, api.NodeID(c.target)); ok != (c.want != "") || ok && string(id[:1]) != c.want {
-			t.Errorf("%+v: %s, %v", c, id, ok)
-		}
-	}
-}
-
 // TestFailuresOfSSH: the texts are those of OpenSSH 9.2 and sudo 1.9. e2e/machines causes them.
 func TestFailuresOfSSH(t *testing.T) {
 	for _, c := range []struct {

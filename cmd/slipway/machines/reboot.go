@@ -57,7 +57,7 @@ func (o *Operator) Reboot(ctx context.Context, in Rebooting) (rebooted []string,
 		}
 		rebooted, due[m.id()] = append(rebooted, m.name()), false
 	}
-	if _, err := o.spread(ctx); err != nil {
+	if _, err := o.spread(ctx, true); err != nil {
 		return rebooted, err
 	}
 	return rebooted, r.forget(ctx)
@@ -143,7 +143,7 @@ func (r *round) checkRoom(ctx context.Context, m member) error {
 		return api.Errorf(api.CodeConflict, "these cannot leave %s, and would be down while it reboots:\n  %s\nAdd a node, or "+
 			"accept that with --allow-downtime", m.name(), strings.Join(reasons, "\n  "))
 	}
-	return err
+	return cmp.Or(err, CheckEvictions(m.name(), plan))
 }
 
 // reboot takes one machine through all steps that it has not been through. follows says that another one has just come

@@ -10,14 +10,13 @@ import (
 	"slipway/server/steps/stops"
 )
 
-// settle ends the displacement of the copies of one service. It asks to stop them all, the most useful first, and
+// settle ends the displacement of the copies of one release. It asks to stop them all, the most useful first, and
 // package stops keeps as many as are still needed. One on a healthy node gets its slot back if no successor is coming.
 func (p *pass) settle(copies []*api.Process) {
 	slices.SortStableFunc(copies, func(a, b *api.Process) int { return cmp.Compare(p.worth(b), p.worth(a)) })
 	if p.hasSuccessors(copies[0].Key()) {
 		for _, q := range copies {
-			p.cmds = append(p.cmds,
-				state.StopProcess{Process: q.ID, Cause: api.StopReplaced, Reason: "another copy has taken its place"})
+			p.stop(q, api.StopReplaced, "another copy has taken its place")
 		}
 	}
 	for _, q := range copies {
@@ -54,7 +53,7 @@ func (p *pass) hasSuccessors(key api.ServiceKey) bool {
 // stays reports whether a displaced copy is on a healthy node, and its successor finds no room or does not work.
 func (p *pass) stays(q *api.Process) bool {
 	n, ok := p.v.Node(q.Node)
-	if !ok || n.Status != api.NodeReady || n.Conditions.With(api.NodeEffectEvacuate) != nil {
+	if !ok || n.Status != api.NodeReady || n.Draining || n.Conditions.With(api.NodeEffectEvacuate) != nil {
 		return false
 	}
 	for other := range p.v.LiveOf(q.Key()) {

@@ -27,17 +27,13 @@ func (p *pass) sick(n *api.Node, c *api.NodeCondition) {
 		case q.HoldsSlot() && p.v.Movable(q):
 			movable = append(movable, q)
 		case q.HoldsSlot() && p.mayFailOver(q):
-			p.cmds = append(p.cmds, state.StopProcess{Process: q.ID, Cause: api.StopNodeFault, Reason: reason})
+			p.stop(q, api.StopNodeFault, reason)
 		case unusable && p.isStuck(q):
 			lost = append(lost, q)
 		}
 	}
-	type group struct {
-		service api.ServiceKey
-		release api.ReleaseID
-	}
-	for _, copies := range groupBy(movable, func(q *api.Process) group { return group{q.Key(), q.Release} }) {
-		p.displace(p.placeable(copies), reason)
+	for _, copies := range groupBy(movable, releaseOf) {
+		p.displace(p.placeable(copies), api.StopNodeFault, reason)
 	}
 	p.lose(n, lost, reason)
 }

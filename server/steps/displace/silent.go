@@ -32,7 +32,7 @@ func (p *pass) silent(n *api.Node) {
 		}
 	}
 	reason := "node " + n.Name + " is " + string(n.Status)
-	p.displace(moving, reason)
+	p.displace(moving, api.StopNodeFault, reason)
 	p.lose(n, lost, reason)
 }
 

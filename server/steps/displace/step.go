@@ -24,7 +24,7 @@ type pass struct {
 	wake      time.Time
 }
 
-// Step looks at all nodes that are silent or sick, and at all displaced copies.
+// Step looks at all nodes that are silent, sick or draining, and at all displaced copies.
 func Step(v *state.View, in steps.Input, placeable Placeable) (cmds []state.Command, wake time.Time) {
 	in.Heartbeats = nil // only some passes have them, and all must decide alike
 	p := &pass{v: v, in: in, placeable: placeable}
@@ -36,8 +36,11 @@ func Step(v *state.View, in steps.Input, placeable Placeable) (cmds []state.Comm
 		} else if c := n.Conditions.With(api.NodeEffectEvacuate); c != nil {
 			p.sick(n, c)
 		}
+		if n.Draining && n.Status == api.NodeReady {
+			p.draining(n)
+		}
 	}
-	for _, copies := range groupBy(slices.Collect(v.Displaced()), (*api.Process).Key) {
+	for _, copies := range groupBy(slices.Collect(v.Displaced()), releaseOf) {
 		p.settle(copies)
 	}
 	return p.cmds, p.wake
@@ -52,10 +55,14 @@ func (p *pass) reached(at time.Time) bool {
 	return true
 }
 
-func (p *pass) displace(copies []*api.Process, reason string) {
+func (p *pass) displace(copies []*api.Process, cause api.StopCause, reason string) {
 	if len(copies) > 0 {
-		p.cmds = append(p.cmds, state.DisplaceCopies{Processes: ids(copies), Cause: api.StopNodeFault, Reason: reason})
+		p.cmds = append(p.cmds, state.DisplaceCopies{Processes: ids(copies), Cause: cause, Reason: reason})
 	}
+}
+
+func (p *pass) stop(q *api.Process, cause api.StopCause, reason string) {
+	p.cmds = append(p.cmds, state.StopProcess{Process: q.ID, Cause: cause, Reason: reason})
 }
 
 func (p *pass) lose(n *api.Node, lost []*api.Process, reason string) {
@@ -67,7 +74,7 @@ func (p *pass) lose(n *api.Node, lost []*api.Process, reason string) {
 // mayFailOver reports whether a process is a singleton for whose successor a healthy node has room.
 func (p *pass) mayFailOver(q *api.Process) bool {
 	spec, ok := p.v.Spec(q.Release, q.Service)
-	return ok && spec.Singleton && !spec.Pinned() && !spec.Agent && len(p.placeable([]*api.Process{q})) > 0
+	return ok && spec.Singleton && !spec.Pinned() && !spec.Agent && p.hasRoom(q)
 }
 
 func ids(all []*api.Process) []api.ProcessID {
@@ -77,6 +84,14 @@ func ids(all []*api.Process) []api.ProcessID {
 	}
 	return out
 }
+
+// serviceRelease is a service in one release.
+type serviceRelease struct {
+	service api.ServiceKey
+	release api.ReleaseID
+}
+
+func releaseOf(q *api.Process) serviceRelease { return serviceRelease{q.Key(), q.Release} }
 
 // groupBy splits processes by a key, in the order in which the keys first occur.
 func groupBy[K comparable](all []*api.Process, key func(*api.Process) K) (groups [][]*api.Process) {

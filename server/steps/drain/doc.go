@@ -1,3 +1,2 @@
-// Package drain stops the copies on draining nodes that run once on every node. The rollout replaces those of other
-// services, at the pace of their service. One-offs and builds run to their end.
+// Package drain moves the data off draining nodes. Package displace moves their other processes.
 package drain

@@ -2,6 +2,6 @@
 // alive now (Service.Want), and how a deployment ends.
 //
 // Each service moves within its own minimum and maximum, but the app is atomic: if one service fails, all roll back.
-// Without a deployment, Want follows the active release and its scale. So a changed scale, a restart or the drain of a
-// node takes effect at the same pace: the new copy starts first if the maximum leaves room for it.
+// Without a deployment, Want follows the active release and its scale. So a changed scale or a restart takes effect
+// at the same pace: the new copy starts first if the maximum leaves room for it.
 package rollout

@@ -45,11 +45,11 @@ func wantNothing(v *state.View, app api.AppName) (cmds []state.Command) {
 	return cmds
 }
 
-// draining returns the names of the nodes that drain.
+// draining returns the names of the nodes whose drain is left to the rollout, see pass.stale.
 func draining(v *state.View) map[api.NodeID]string {
 	names := map[api.NodeID]string{}
 	for n := range v.Nodes() {
-		if n.Draining {
+		if n.Draining && v.Format() < state.FormatV05 {
 			names[n.ID] = n.Name
 		}
 	}
@@ -90,7 +90,7 @@ type pass struct {
 	in   steps.Input
 	cmds []state.Command
 	wake time.Time
-	// draining has the names of the nodes that drain.
+	// draining is the result of the function draining.
 	draining       map[api.NodeID]string
 	impaired       map[api.NodeID]string
 	sourceReleases map[serviceRelease]api.ReleaseID // see sourceRelease

@@ -35,8 +35,7 @@ func (t tally) proved() bool { return t.ready > 0 && t.ready == t.fresh }
 func (t tally) unplaced() bool { return t.wanted > t.fresh+len(t.stale) }
 
 // stale returns why a copy of the release in force must be replaced by another one of the same release, or "" if it
-// may stay. If a service runs once on every node, nothing replaces its copy on a draining node. One with volumes
-// could start nowhere else.
+// may stay. A rack below state.FormatV05 cannot displace copies, so it drains a node as if they had been restarted.
 func (p *pass) stale(svc *api.Service, spec *api.ServiceSpec, q *api.Process) string {
 	if q.Created.Before(svc.RestartAt) {
 		return "the service was restarted"
@@ -120,8 +119,8 @@ func (p *pass) tally(svc *api.Service, release api.ReleaseID) (t tally) {
 
 // want returns what should be alive of a service on its way to a release, and whether that is so already: every copy
 // is ready, and nothing else is alive. A change of the scale works the same way, because a release in force is on its
-// way to itself. Copies from before a requested restart and those on draining nodes count as old. They are stopped one
-// by one, because they belong to the release that Want names.
+// way to itself. Copies from before a requested restart count as old. They are stopped one by one,
+// because they belong to the release that Want names.
 func (p *pass) want(svc *api.Service, release api.ReleaseID) ([]api.Want, bool) {
 	spec, ok := p.v.Spec(release, svc.Key.Service)
 	if !ok {
@@ -261,13 +260,14 @@ func (p *pass) scale(svc *api.Service, spec *api.ServiceSpec) int {
 	if !spec.Agent || spec.Scale.Stopped {
 		return svc.Scaled(spec.Scale).Count
 	}
-	hosts := map[api.NodeID]bool{}
+	hosts, runs := map[api.NodeID]bool{}, map[api.NodeID]bool{}
 	for q := range p.v.LiveOf(svc.Key) {
 		hosts[q.Node] = hosts[q.Node] || q.Kind == api.KindService
+		runs[q.Node] = runs[q.Node] || q.HoldsSlot()
 	}
 	n := 0
 	for node := range p.v.Nodes() {
-		stays := node.Status != api.NodeDown && !node.Draining && hosts[node.ID]
+		stays := node.Status != api.NodeDown && hosts[node.ID] && (!node.Draining || runs[node.ID])
 		if spec.Suits(node) && (node.Eligible() || stays) {
 			n++
 		}

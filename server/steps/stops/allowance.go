@@ -16,18 +16,16 @@ type Allowance struct {
 // InTurn returns the allowance of n copies whose successors must not run at the same time as they do.
 func InTurn(n int) Allowance { return Allowance{Missing: n, Alone: true} }
 
-// AllowanceOf calculates the allowance of n copies from the manifest's percentages. It rounds as Kubernetes does:
-// surplus copies up, missing copies down. So a service with one copy at 50/200 starts the new one first, unless it has
-// a volume.
+// AllowanceOf returns the allowance of n copies. A service with one copy at 50/200 starts the new one first, unless it
+// has a volume.
 func AllowanceOf(spec *api.ServiceSpec, n int) Allowance {
-	a := Allowance{Surge: (n*max(0, spec.Maximum-100) + 99) / 100, Missing: n * (100 - spec.Minimum) / 100}
+	var a Allowance
+	a.Surge, a.Missing = spec.Limits(n)
 	switch {
 	case spec.Alone(n):
 		return InTurn(n)
 	case spec.Stateful(), spec.Agent && spec.GuardsVolume(): // a new copy needs the volume of an old one
 		a.Surge, a.Missing = 0, max(1, a.Missing)
-	case a.Surge == 0 && a.Missing == 0:
-		a.Surge = 1 // otherwise nothing could ever move
 	}
 	return a
 }

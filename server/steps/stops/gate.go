@@ -58,6 +58,9 @@ func (g *Gate) stop(id api.ProcessID, cause api.StopCause) bool {
 	if !ok || q.Kind != api.KindService || q.Desired != api.DesiredRun || g.stopped[id] {
 		return true
 	}
+	if cause == api.StopDrain && !g.releaseSpares(q) {
+		return false
+	}
 	if waits := rules[cause].Waits; waits != ForNothing && !g.spares(q, waits) {
 		return false
 	}
@@ -71,7 +74,33 @@ func (g *Gate) stop(id api.ProcessID, cause api.StopCause) bool {
 // move reports whether a copy may give up its slot. It keeps serving, so only a move that can be put off has to wait.
 func (g *Gate) move(id api.ProcessID, cause api.StopCause) bool {
 	q, ok := g.v.Process(id)
-	return !ok || rules[cause].Waits != ForCalm || g.spares(q, ForCalm)
+	switch waits := rules[cause].Waits; {
+	case !ok, waits == ForNothing:
+		return true
+	case waits == ForCalm:
+		return g.spares(q, ForCalm)
+	}
+	r := g.service(q.Key()).of(q.Release)
+	if r.displaced >= g.allowance(q).Surge {
+		return false
+	}
+	r.displaced++
+	return true
+}
+
+// allowance returns the allowance that the release of a copy gives its service.
+func (g *Gate) allowance(q *api.Process) Allowance {
+	spec, ok := g.v.Spec(q.Release, q.Service)
+	if !ok {
+		return Allowance{}
+	}
+	return AllowanceOf(spec, g.wanted(q.Key(), q.Release))
+}
+
+// releaseSpares reports whether the release of a copy keeps enough copies for its own clients without it.
+func (g *Gate) releaseSpares(q *api.Process) bool {
+	r := g.service(q.Key()).of(q.Release)
+	return !q.Ready || !interchangeable(g.v, q) || r.serving > r.wanted-g.allowance(q).Missing
 }
 
 // spares reports whether the service of a copy can do without it now.
@@ -83,7 +112,7 @@ func (g *Gate) spares(q *api.Process, waits Wait) bool {
 	case ForTurn:
 		return g.hasTurn(s, q)
 	case ForSuccessor:
-		return s.hasSuccessor()
+		return s.of(q.Release).hasSuccessor()
 	}
 	return s.ready == s.live && s.ready >= s.target
 }
@@ -109,12 +138,12 @@ func interchangeable(v *state.View, q *api.Process) bool {
 }
 
 // hasSuccessor reports whether a displaced copy is no longer needed. Displaced copies stand in for the ready copies
-// that a service lacks, in the order in which they are asked about.
-func (s *service) hasSuccessor() bool {
-	if s.ready+s.standIns >= s.target {
+// that a release lacks, in the order in which they are asked about.
+func (r *release) hasSuccessor() bool {
+	if r.ready+r.standIns >= r.wanted {
 		return true
 	}
-	s.standIns++
+	r.standIns++
 	return false
 }
 

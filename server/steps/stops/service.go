@@ -27,13 +27,33 @@ type service struct {
 	serving int
 	// ready counts those that are ready and hold their slot.
 	ready int
-	// standIns counts the displaced copies that have to stay.
-	standIns int
 	// replacing counts the copies that are missing because their successors are not ready yet. Copies that are missing
 	// for another reason, such as a lack of capacity, are not among them, because waiting would not bring them back.
 	replacing int
 	// awaited is until when a successor that is starting is worth waiting for; zero if there is none.
 	awaited time.Time
+
+	releases map[api.ReleaseID]*release
+}
+
+// release counts the copies of one release of a service. A copy that moves can only be replaced by one of its own
+// release, because the others may have no clients yet, as in a blue-green deployment.
+type release struct {
+	wanted int
+	// serving and ready are as in service.
+	serving, ready int
+	// displaced counts the copies on nodes that answer which run without a slot.
+	displaced int
+	// standIns counts the displaced copies that have to stay.
+	standIns int
+}
+
+// of returns the counts of a release.
+func (s *service) of(id api.ReleaseID) *release {
+	if s.releases[id] == nil {
+		s.releases[id] = &release{}
+	}
+	return s.releases[id]
 }
 
 type slot struct {
@@ -46,8 +66,13 @@ func (g *Gate) service(key api.ServiceKey) *service {
 	if s := g.services[key]; s != nil {
 		return s
 	}
-	s := &service{}
+	s := &service{releases: map[api.ReleaseID]*release{}}
 	g.services[key] = s
+	if svc, ok := g.v.Service(key); ok {
+		for _, w := range svc.Want {
+			s.of(w.Release).wanted = w.Count
+		}
+	}
 	if a, ok := g.v.App(key.App); ok {
 		target := g.v.TargetRelease(a)
 		s.active, s.target = g.wanted(key, a.Release), g.wanted(key, target)
@@ -117,12 +142,17 @@ func minimumOf(v *state.View, key api.ServiceKey, release api.ReleaseID, n int) 
 
 // add counts a copy that is in service, or with n = -1 takes it out of the counts.
 func (s *service) add(v *state.View, q *api.Process, n int) {
+	r := s.of(q.Release)
 	s.inService += n
 	if q.Ready || steps.Busy(v, q) {
 		s.serving += n
+		r.serving += n
 	}
-	if q.Ready && q.HoldsSlot() {
+	if !q.HoldsSlot() {
+		r.displaced += n
+	} else if q.Ready {
 		s.ready += n
+		r.ready += n
 	}
 }
 
