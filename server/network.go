@@ -4,8 +4,21 @@ import (
 	"context"
 	"net"
 
+	"github.com/hashicorp/memberlist"
 	"google.golang.org/grpc"
 )
+
+// Network replaces TCP and UDP between the servers of a test in virtual time.
+type Network interface {
+	Listen(addr string) (net.Listener, error)
+	Dial(ctx context.Context, addr string) (net.Conn, error)
+	ListenGossip(addr string) (memberlist.Transport, error)
+}
+
+// UseNetwork makes a server use the network of a test instead of sockets.
+func (c *Config) UseNetwork(n Network) {
+	c.Listen, c.dial, c.listenGossip = n.Listen, n.Dial, n.ListenGossip
+}
 
 // listen opens a listener on TCP, or on the network of a test.
 func (c Config) listen(addr string) (net.Listener, error) {

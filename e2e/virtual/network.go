@@ -7,6 +7,7 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/hashicorp/memberlist"
 	"google.golang.org/grpc/test/bufconn"
 )
 
@@ -16,6 +17,7 @@ type Network struct {
 	mu        sync.Mutex
 	listeners map[string]*listener
 	conns     []net.Conn
+	inboxes   map[string]chan *memberlist.Packet // for gossip, by address
 }
 
 // socketBuffer is how many bytes a connection holds in each direction before a write blocks.
