@@ -168,6 +168,7 @@ func (g *serverGroup) boot(h *serverHost) {
 
 // stopOnPurpose does what slipwayd does when systemd stops it.
 func (g *serverGroup) stopOnPurpose(h *serverHost) {
+	h.server.PrepareStop(g.ctx)
 	h.stop()
 }
 

@@ -218,6 +218,9 @@ func (o *operator) preview(service string) (*machine, api.DrainPlan) {
 			o.witness.announce(string(m.Process))
 		}
 	}
+	for _, e := range plan.Evictions {
+		o.witness.announce(serviceName(e.App, e.Service))
+	}
 	return o.machines[o.drained], plan
 }
 
@@ -290,6 +293,13 @@ func (o *operator) readRisks() {
 	}
 	for _, outage := range all[at].Down {
 		o.witness.announce(serviceName(outage.App, outage.Service))
+	}
+	if slices.Contains(all[at].Leased, "timer office/bill") {
+		for _, c := range o.witness.containers(func(c *container) bool { return c.runs() && c.Kind == api.KindTimer }) {
+			if c.Service == "worker" {
+				o.witness.announce(string(c.Process))
+			}
+		}
 	}
 }
 
