@@ -18,7 +18,8 @@ func ReadCPUTimes() CPUTimes {
 
 func parseCPUTimes(stat string) CPUTimes {
 	var user, nice, system, idle, ioWait, irq, softIRQ, steal int64
-	_, err := fmt.Sscanf(stat, "cpu %d %d %d %d %d %d %d %d", &user, &nice, &system, &idle, &ioWait, &irq, &softIRQ, &steal)
+	const line = "cpu %d %d %d %d %d %d %d %d"
+	_, err := fmt.Sscanf(stat, line, &user, &nice, &system, &idle, &ioWait, &irq, &softIRQ, &steal)
 	if err != nil {
 		return CPUTimes{}
 	}
@@ -26,8 +27,8 @@ func parseCPUTimes(stat string) CPUTimes {
 	return CPUTimes{total: total, idle: idle, ioWait: ioWait, cores: int64(strings.Count(stat, "\ncpu"))}
 }
 
-// Hung reports whether a run has timed out although the machine had time for it: its CPUs were idle at least half of the
-// time, and it waited for disks less than a tenth of the time.
+// Hung reports whether a run has timed out although the machine had time for it: its CPUs were idle at least half of
+// the time, and it waited for disks less than a tenth of the time.
 func Hung(err error, before, after CPUTimes) bool {
 	total := after.total - before.total
 	return errors.Is(err, ErrTimeout) && before.total > 0 && total > 0 &&

@@ -26,9 +26,9 @@ func TestASingletonOutlastsAStopOfTheOnlyServer(t *testing.T) {
 	before := r.pidWith(holder, "testapp", one.ID)
 
 	r.Servers()[0].Stop()
-	time.Sleep(lease.Wait)
+	time.Sleep(lease.Wait) // a usual lease would have ended by now
 	r.must(r.Servers()[0].Start())
-	time.Sleep(3 * lease.RenewEvery)
+	time.Sleep(3 * lease.RenewEvery) // the new leader has time to replace it, which it must not do
 	if now := r.pidWith(holder, "testapp", one.ID); len(before) != 1 || !slices.Equal(now, before) {
 		t.Errorf("the singleton had the pids %v, and has %v", before, now)
 	}

@@ -109,8 +109,8 @@ func (s *Server) RetryJob(ctx context.Context, r *pb.ObjectRequest) (*api.JobInf
 	return s.changeJob(ctx, s.request(ctx, r.GetRequestId()), a, j.ID, state.RetryJob{Job: j.ID})
 }
 
-// removedResource returns a resource that a job links to or depends on, and that a later release has removed. It returns
-// "" if there is none. A removed resource that still runs for other work does not count, because the job would keep it.
+// removedResource returns a resource that a job links to or depends on, and that a later release has removed, or ""
+// if there is none. A removed resource that still runs for other work does not count, because the job would keep it.
 func removedResource(v *state.View, a *api.App, j *state.Job) api.ResourceName {
 	var used []api.ServiceName
 	for _, link := range j.Runs.Resources {

@@ -66,12 +66,12 @@ func (p *pass) evacuate(copies []*api.Process, reason string) {
 }
 
 // givesWay reports whether a displaced copy should stop although its successor is not ready. That is so if the copy
-// does not work either, or if no node has room for the successor.
+// does not work either, or if no node has room for the successor. Without room, one that is failing waits to recover.
 func (p *pass) givesWay(svc *api.Service, q *api.Process) bool {
 	if _, placed := p.v.SlotHolder(q); placed {
 		return !q.Ready && !steps.Busy(p.v, q)
 	}
-	return svc.Waiting != "" && !p.hasRoom(q)
+	return q.Ready && svc.Waiting != "" && !p.hasRoom(q)
 }
 
 // hasRoom reports whether a healthy node has room for the successor of a copy.

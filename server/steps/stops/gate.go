@@ -99,8 +99,11 @@ func (g *Gate) allowance(q *api.Process) Allowance {
 
 // releaseSpares reports whether the release of a copy keeps enough copies for its own clients without it.
 func (g *Gate) releaseSpares(q *api.Process) bool {
+	if !q.Ready && !steps.Busy(g.v, q) || !interchangeable(g.v, q) {
+		return true
+	}
 	r := g.service(q.Key()).of(q.Release)
-	return !q.Ready || !interchangeable(g.v, q) || r.serving > r.wanted-g.allowance(q).Missing
+	return r.inService > r.wanted-g.allowance(q).Missing
 }
 
 // spares reports whether the service of a copy can do without it now.

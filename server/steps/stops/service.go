@@ -40,8 +40,8 @@ type service struct {
 // release, because the others may have no clients yet, as in a blue-green deployment.
 type release struct {
 	wanted int
-	// serving and ready are as in service.
-	serving, ready int
+	// inService and ready are as in service.
+	inService, ready int
 	// displaced counts the copies on nodes that answer which run without a slot.
 	displaced int
 	// standIns counts the displaced copies that have to stay.
@@ -144,9 +144,9 @@ func minimumOf(v *state.View, key api.ServiceKey, release api.ReleaseID, n int) 
 func (s *service) add(v *state.View, q *api.Process, n int) {
 	r := s.of(q.Release)
 	s.inService += n
+	r.inService += n
 	if q.Ready || steps.Busy(v, q) {
 		s.serving += n
-		r.serving += n
 	}
 	if !q.HoldsSlot() {
 		r.displaced += n
