@@ -5,10 +5,11 @@ import (
 	"time"
 
 	"slipway/e2e/virtual"
+	"slipway/e2e/virtual/gossip"
 )
 
 // network connects the servers of a test in virtual time.
-type network struct{ virtual.Network }
+type network struct{ gossip.Network }
 
 // inVirtualTime runs a test that mostly waits for timeouts. Its servers must be attached to the network.
 func inVirtualTime(t *testing.T, test func(*testing.T, *network)) {

@@ -29,9 +29,11 @@ func (r *rack) deployOnN1(app api.AppName, manifest string) {
 
 // readyCopies returns the nodes of the ready copies of an app.
 func (r *rack) readyCopies(app api.AppName) (nodes []api.NodeID) {
-	for _, p := range r.processes(app) {
+	all, err := r.Processes(r.ctx, client.ProcessFilter{App: app})
+	r.must(nil, err)
+	for _, p := range all {
 		if p.Kind == api.KindService && p.Ready {
-			nodes = append(nodes, p.Node)
+			nodes = append(nodes, api.NodeID(p.Node))
 		}
 	}
 	slices.Sort(nodes)
@@ -44,10 +46,11 @@ func TestADrainDuringDeployments(t *testing.T) {
 		succeeded(r, r.deploy("logs", logShipper))
 		r.deployOnN1("deaf", slowApp(1, ""))
 		r.deployOnN1("hooked", slowApp(1, ""))
-		hooked := r.build("hooked", slowApp(1, "    hooks: {before-promote: [migrate-for-ever]}\n"), api.BuildOptions{})
+		hooked := r.build("hooked", slowApp(1, "    hooks: {before-promote: [write, 5m]}\n"), api.BuildOptions{})
 		r.types("slipway nodes cordon n1") // so that the hook runs on n2
-		r.types("slipway releases promote " + string(hooked) + " -a hooked --no-wait")
-		r.types("slipway env set BOOT=9999s -a deaf --promote --no-wait")
+		r.must(r.Promote(r.ctx, "hooked", string(hooked)))
+		deaf := r.build("deaf", strings.Replace(slowApp(1, ""), "BOOT=8s", "BOOT=9999s", 1), api.BuildOptions{})
+		r.must(r.Promote(r.ctx, "deaf", string(deaf)))
 		wait(2 * time.Second)
 
 		r.types("slipway nodes drain n1 --yes --no-wait")
@@ -89,6 +92,7 @@ func TestADrainNamesItsVictims(t *testing.T) {
 		if shop, blog := r.readyCopies("shop"), r.readyCopies("blog"); len(shop) != 1 || len(blog) != 0 {
 			t.Errorf("shop runs on %v, and blog on %v", shop, blog)
 		}
+		r.types("slipway why web -a blog", "makes room for shop/web", "(cause: eviction)")
 	})
 }
 

@@ -18,7 +18,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
-	"slipway/e2e/virtual"
+	"slipway/e2e/virtual/gossip"
 	"slipway/runtime"
 	"slipway/server"
 )
@@ -28,7 +28,7 @@ const slowLink = 2 << 10
 
 // serverHost is a machine that runs a server. It implements server.Network.
 type serverHost struct {
-	*virtual.Network
+	*gossip.Network
 	cfg    server.Config
 	server *server.Server
 	stop   func() // nil while the server does not run
@@ -80,7 +80,7 @@ func (h *serverHost) hasImage(digest string) bool {
 // serverGroup is the servers of a rack whose membership changes. They use Raft, gossip and TLS as in production.
 type serverGroup struct {
 	*rack
-	network virtual.Network
+	network gossip.Network
 	created int
 
 	membersMu sync.Mutex
@@ -96,7 +96,7 @@ func (g *serverGroup) hosts() []*serverHost {
 // route is an entry of rack.listeners that leads to the first of some addresses that answers.
 type route struct {
 	net.Listener // nil, because nothing accepts on it
-	network      *virtual.Network
+	network      *gossip.Network
 	to           func() []string
 }
 

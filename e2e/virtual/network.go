@@ -7,7 +7,6 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/hashicorp/memberlist"
 	"google.golang.org/grpc/test/bufconn"
 )
 
@@ -17,7 +16,6 @@ type Network struct {
 	mu        sync.Mutex
 	listeners map[string]*listener
 	conns     []net.Conn
-	inboxes   map[string]chan *memberlist.Packet // for gossip, by address
 }
 
 // socketBuffer is how many bytes a connection holds in each direction before a write blocks.

@@ -1,14 +1,25 @@
-package virtual
+// Package gossip lets servers gossip in virtual time. It is separate, so that only their tests depend on memberlist.
+package gossip
 
 import (
 	"context"
 	"net"
 	"net/netip"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"slipway/e2e/virtual"
 )
+
+// Network is a virtual network that also carries gossip. Its zero value is ready to use.
+type Network struct {
+	virtual.Network
+	mu      sync.Mutex
+	inboxes map[string]chan *memberlist.Packet // by address
+}
 
 // gossipPort implements memberlist.Transport.
 type gossipPort struct {
