@@ -17,11 +17,13 @@ import (
 	"slipway/raftstore/state"
 	"slipway/scheduler"
 	"slipway/server/steps"
+	"slipway/server/steps/displace"
 	"slipway/server/steps/drain"
 	"slipway/server/steps/ingress"
 	"slipway/server/steps/pools"
 	"slipway/server/steps/rollout"
 	"slipway/server/steps/stepstest"
+	"slipway/server/steps/stops"
 )
 
 // cloud is a provider that is slow, refuses, says yes and does nothing, and makes more than it was asked for.
@@ -100,14 +102,21 @@ func (c *cloud) pass(r *stepstest.Rack) {
 
 // decide is a leader that only places processes, replaces them, and drains nodes.
 func decide(v *state.View, ch state.Changes, in steps.Input) (out []state.Entry, wake time.Time) {
-	for _, step := range []func(*state.View, state.Changes, steps.Input) ([]state.Command, time.Time){drain.Step, drain.Volumes, moveVolumes, rollout.Step, ingress.Step, place} {
+	gate := stops.NewGate(v, in)
+	for _, step := range []func(*state.View, state.Changes, steps.Input) ([]state.Command, time.Time){drain.Volumes, moveVolumes, rollout.Step, ingress.Step, place, evacuate} {
 		cmds, at := step(v, state.Everything(), in)
-		for _, c := range cmds {
+		for _, c := range gate.Grant(cmds) {
 			out = append(out, state.Entry{Actor: "rack", Command: c})
 		}
 		wake = steps.Sooner(wake, at)
 	}
-	return out, wake
+	return out, steps.Sooner(wake, gate.Wake)
+}
+
+func evacuate(v *state.View, _ state.Changes, in steps.Input) ([]state.Command, time.Time) {
+	return displace.Step(v, in, func(copies []*api.Process) []*api.Process {
+		return scheduler.NewCluster(v).Placeable(v, copies)
+	})
 }
 
 func place(v *state.View, _ state.Changes, in steps.Input) ([]state.Command, time.Time) {

@@ -14,7 +14,7 @@ import (
 // package stops keeps as many as are still needed. One on a healthy node gets its slot back if no successor is coming.
 func (p *pass) settle(copies []*api.Process) {
 	slices.SortStableFunc(copies, func(a, b *api.Process) int { return cmp.Compare(p.worth(b), p.worth(a)) })
-	if p.hasSuccessors(copies[0].Key()) {
+	if !p.runsOnEveryNode(copies[0]) {
 		for _, q := range copies {
 			p.stop(q, api.StopReplaced, "another copy has taken its place")
 		}
@@ -39,15 +39,12 @@ func (p *pass) worth(q *api.Process) int {
 	return 0
 }
 
-// hasSuccessors reports whether other copies can take the place of a service's displaced ones. That is not so if it
-// runs on every node or is being removed. Its copies then stop when their release is no longer wanted.
-func (p *pass) hasSuccessors(key api.ServiceKey) bool {
-	a, ok := p.v.App(key.App)
-	if !ok {
-		return true
-	}
-	spec, ok := p.v.Spec(p.v.TargetRelease(a), key.Service)
-	return ok && !spec.Agent
+// runsOnEveryNode reports whether a copy has no successor on another node. It stops when its release is no longer
+// wanted.
+func (p *pass) runsOnEveryNode(q *api.Process) bool {
+	_, active := p.v.Service(q.Key())
+	spec, ok := p.v.Spec(q.Release, q.Service)
+	return active && ok && spec.Agent
 }
 
 // stays reports whether a displaced copy is on a healthy node, and its successor finds no room or does not work.
