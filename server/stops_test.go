@@ -185,10 +185,10 @@ func liveCopies(r *stepstest.Rack) (ids []api.ProcessID) {
 	return ids
 }
 
-// TestADrainMovesAServiceThatTheNextReleaseRemoves: the service still serves while the hook of that release runs.
+// TestADrainMovesAServiceThatTheNextReleaseRemoves: the service still serves while that release is starting.
 func TestADrainMovesAServiceThatTheNextReleaseRemoves(t *testing.T) {
 	r := playStory(t, "node n1; release v1 web=1; promote v1; run 1m; node n2; "+
-		"release v2 api=1 hooks behave=(task=5m); promote v2; run 1s; drain n1; run 15s")
+		"release v2 api=1 behave=(boot=4m); promote v2; run 1s; drain n1; run 15s")
 	copies := slices.Collect(r.State.View().LiveOf(shopWeb))
 	if len(copies) != 1 || copies[0].Node != "n2" || !copies[0].Ready {
 		t.Errorf("the copies are %s, want one that is ready on n2", liveCopies(r))
