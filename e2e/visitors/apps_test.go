@@ -62,7 +62,9 @@ services:
     scale: {cpu: 20, memory: 64}
 timers:
   bill: {schedule: "* * * * *", service: lone, command: [/app, idle, timer], concurrency: forbid}
+  tick: {schedule: "* * * * *", service: lone, command: [/app, nap, tick]}
 jobs:
+  report: {service: lone, command: [/app, idle, task], tasks: ` + fmt.Sprint(tasks) + `}
   parts: {service: lone, command: [/app, done], tasks: 6, parallel: 3}
 `
 }

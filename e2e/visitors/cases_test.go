@@ -125,6 +125,13 @@ func flapping(seconds int, of role) faultCase {
 	}}
 }
 
+// volumeCutOff strikes a node that has the volume but not the database, which alone would keep the node in use.
+func volumeCutOff(b blow, seconds int) faultCase {
+	c := b.lasting(seconds, files)
+	c.before = partVolumeFromDatabase
+	return c
+}
+
 func crashing(what, beside role) faultCase {
 	return faultCase{name: "crash-" + string(what), fault: func(s *scene) { s.crash(s.nodeOf(beside), what) }}
 }
@@ -154,12 +161,13 @@ func documented() map[string][]faultCase {
 		"one server of three":  {serverDead.lasting(20, leader).expecting(unnoticed), poweredOff.untilHealed(leader)},
 		"two servers of three": {{name: "crash-without-majority", fault: crashWithoutMajority, terms: headless}},
 		"all servers": {
-			{name: "all-servers", fault: allServersStop, terms: harmless, slow: true},
+			{name: "all-servers", fault: allServersStop, terms: terms{harmless: true, noLeader: true}, slow: true},
 			{name: "reboot-without-servers", fault: rebootWithoutServers, terms: headless},
 		},
 		"the network between servers and nodes": {serversCut(6), serversCut(30), serversCut(180)},
 		"the network between nodes": {
 			peersCut.lasting(80, database),
+			volumeCutOff(peersCut, 60),
 			{name: "peers-cut-heals", fault: peersCutHeals, slow: true},
 		},
 		"the disk of a server is full":          {{name: "server-disk-full", fault: leaderDiskFills, terms: harmless}},
@@ -186,7 +194,10 @@ func documented() map[string][]faultCase {
 
 // partial returns short and partial faults, each also during a deployment.
 func partial() []faultCase {
-	all := []faultCase{serversCut(6).duringDeployment(), serversCut(30).duringDeployment()}
+	all := []faultCase{
+		serversCut(6).duringDeployment(), serversCut(30).duringDeployment(),
+		isolated.lasting(70, task), volumeCutOff(isolated, 30),
+	}
 	for _, c := range []faultCase{
 		isolated.lasting(2, database).expecting(terms{keeps: true}),
 		isolated.lasting(6, leader),
@@ -206,7 +217,7 @@ func partial() []faultCase {
 func onOneMachine() []faultCase {
 	return on(single,
 		paused.lasting(40, leader).expecting(terms{keeps: true, noSpare: true, noLeader: true}),
-		serverHung.lasting(75, leader).expecting(unnoticed),
+		serverHung.lasting(75, leader).expecting(terms{harmless: true, keeps: true, noLeader: true}),
 		engineHung.untilNamed(web).expecting(unnoticed),
 	)
 }
@@ -260,7 +271,7 @@ func everyCase(firstSeed, seeds uint64) []faultCase {
 		cases = append(cases, rows[row]...)
 	}
 	var all []faultCase
-	for _, c := range append(cases, partial()...) {
+	for _, c := range slices.Concat(cases, partial(), planned()) {
 		all = slices.Concat(all, on(separate, c), on(together, c))
 	}
 	for n := range seeds {
@@ -268,5 +279,5 @@ func everyCase(firstSeed, seeds uint64) []faultCase {
 	}
 	slow := where(all, func(c faultCase) bool { return c.slow })
 	quick := where(all, func(c faultCase) bool { return !c.slow })
-	return slices.Concat(onOneMachine(), duringUpgrade(), slow, quick)
+	return slices.Concat(onOneMachine(), on(sole, onlyServerStops()), duringUpgrade(), slow, quick)
 }

@@ -1,5 +1,6 @@
 // Package visitors breaks real racks, and judges them by what can be seen from outside: which requests are answered and
-// by which app, which programs really run, and which acknowledged writes are still there.
+// by which app, which programs really run, which acknowledged writes are still there, and which tasks and timer runs
+// come to their end. Planned maintenance is judged in the same way.
 //
 // Visitors come through an HAProxy that follows /slipway/health. Each request is also sent to a control: the same app
 // as plain processes on the same machines, behind routes that never change. The control suffers the same fault, so it

@@ -66,6 +66,7 @@ func (s *scene) filter(m *machine, rules string) {
 
 // cutServers cuts all nodes off from all servers. The nodes still reach each other.
 func (s *scene) cutServers() {
+	s.seen.lostServers = true
 	if len(s.machines) > len(s.nodes()) {
 		s.check(s.Partition(numbers(s.servers()), numbers(s.nodes())))
 		s.blame(s.HealAll, s.machines...)
@@ -123,6 +124,7 @@ func (m *machine) switchOff() (err error) {
 }
 
 func (s *scene) powerOff(m *machine) {
+	note(s, &s.seen.lostPower, m.Name())
 	s.check(m.switchOff())
 	s.blame(m.PowerOn, m)
 }
@@ -137,6 +139,11 @@ func (s *scene) machineOf(p *rig.Part) *machine { return s.machine(p.Host.Name()
 // stop kills a server or an agent, and keeps it from being restarted.
 func (s *scene) stop(p *rig.Part) {
 	p.Kill()
+	s.hold(p)
+}
+
+// hold keeps a server or an agent from being restarted.
+func (s *scene) hold(p *rig.Part) {
 	s.held[p] = true
 	s.blame(func() error {
 		delete(s.held, p)
@@ -200,5 +207,6 @@ func (s *scene) breakDisk(m *machine) {
 	d := s.disks[m.agent]
 	s.check(d.abort())
 	s.seen.repeats++
+	note(s, &s.seen.lostPower, m.Name())
 	s.blame(func() error { return errors.Join(m.switchOff(), d.replace(), m.PowerOn()) }, m)
 }

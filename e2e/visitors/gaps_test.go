@@ -41,10 +41,11 @@ func endsDuringFailover(r record, s stream) bool {
 	return s == orders && r.failedOver && unexplained <= r.tolerance()
 }
 
-// strandedOnlyCopy: the load balancer stops using the node before the copy has moved.
+// strandedOnlyCopy: the load balancer stops using the node before the copy has moved. A copy with a volume never
+// moves, so its node must stay in use.
 func strandedOnlyCopy(r record, s stream) bool {
 	copies := r.censuses[0].of(s.to)
-	return r.lostPeers && len(copies) == 1 && slices.Contains(r.culprits, copies[0].machine)
+	return r.lostPeers && !r.pinned(s) && len(copies) == 1 && slices.Contains(r.culprits, copies[0].machine)
 }
 
 func TestAKnownGapExcusesNothingElse(t *testing.T) {
@@ -65,6 +66,7 @@ func TestAKnownGapExcusesNothingElse(t *testing.T) {
 		"a stranded copy":               {[]edit{failing(lookups, 10, 0), lostPeers, loneOn("node1")}, true},
 		"a copy that moves late":        {[]edit{failing(lookups, 20, 0), lostPeers, loneOn("node1")}, false},
 		"a copy on another node":        {[]edit{failing(lookups, 10, 0), lostPeers, loneOn("node2")}, false},
+		"a stranded volume":             {[]edit{failing(uploads, 10, 0), lostPeers}, false},
 		"another fault":                 {[]edit{failing(lookups, 10, 0), loneOn("node1")}, false},
 	} {
 		r := flawless()

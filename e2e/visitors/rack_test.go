@@ -26,6 +26,7 @@ const (
 	separate layout = "separate" // three servers and three nodes
 	together layout = "together" // three machines that are server and node
 	single   layout = "single"   // one such machine
+	sole     layout = "sole"     // one server and three nodes
 	released layout = "released" // like separate, with the last release
 	mixed    layout = "mixed"    // like released, after the servers have been upgraded
 )
@@ -97,6 +98,8 @@ func (r *rack) createMachines() {
 	switch r.layout {
 	case single:
 		cfg.Servers, cfg.Nodes = 1, 1
+	case sole:
+		cfg.Servers = 1
 	case released, mixed:
 		cfg.Bin = programs.LastRelease().Programs(r.T)
 	}

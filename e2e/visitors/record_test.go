@@ -17,7 +17,9 @@ const (
 	files     role = "files.shop" // one copy with a volume
 	blog      role = "web.blog"   // another app
 	singleton role = "singleton"
-	timer     role = "timer"
+	timer     role = "timer" // a long run of a timer that forbids overlaps
+	tick      role = "tick"  // a short run of a timer, once a minute
+	task      role = "task"  // of a long job
 	database  role = "postgres"
 )
 
@@ -90,6 +92,7 @@ type terms struct {
 	keeps    bool // every instance keeps running
 	noSpare  bool // nothing can take over while the fault lasts
 	noLeader bool // nobody can answer `slipway status` while the fault lasts
+	planned  bool // it is maintenance, so no lease may end
 }
 
 // record is all that was observed in one case.
@@ -101,6 +104,13 @@ type record struct {
 	thaws                  []time.Time // when paused machines continued
 	failedOver             bool        // the database has its primary on another machine at the end
 	lostPeers              bool        // a node reached no other node, and the load balancer reached it
+	lostServers            bool        // no node reached a server
+	lostPower              []string    // the machines whose programs the fault itself has ended
+	announced              []stream    // those for which the preview of a drain has announced downtime
+
+	finished   []instance // the tasks and timer runs that came to the end of their work
+	accepted   int        // how many tasks the rack counts as succeeded
+	ticksUntil time.Time  // ticks that were due later are not judged
 
 	visits, control []visit
 	direct          []visit // sent to a router, past the load balancer
@@ -148,17 +158,57 @@ func (r record) outages(s stream) (all []outage) {
 
 // excess returns how many more requests of a stream the rack lost than the control.
 //
-// A pinned stream counts only from the repair on. A node that is cut off from the others takes itself out of the load
-// balancer, which costs the few uploads that still arrived there and saves other requests. The total judges that trade.
+// A pinned stream is also compared from the repair on, so that a gain during the fault hides no restart after it.
 func (r record) excess(s stream) int {
-	counts := func(v visit) bool { return !r.pinned(s) || v.sent.After(r.repaired) }
-	return len(where(failures(r.visits, s), counts)) - len(where(failures(r.control, s), counts))
+	inRack, inControl := failures(r.visits, s), failures(r.control, s)
+	all := len(inRack) - len(inControl)
+	if !r.pinned(s) {
+		return all
+	}
+	late := func(v visit) bool { return v.sent.After(r.repaired) }
+	return max(all, len(where(inRack, late))-len(where(inControl, late)))
 }
 
-// lost returns the instances that ran at the start, but not at the end.
+// lost returns the instances that ran at the start, and have ended before they had finished.
 func (r record) lost() []instance {
 	last := r.censuses[len(r.censuses)-1]
-	return where(r.censuses[0].running, func(i instance) bool { return !slices.Contains(last.running, i) })
+	return where(r.censuses[0].running, func(i instance) bool {
+		return i.role != tick && !slices.Contains(last.running, i) && !slices.Contains(r.finished, i)
+	})
+}
+
+func (i instance) isWork() bool { return i.role == task || i.role == timer }
+
+// work returns the tasks and long timer runs that ran at the start.
+func (r record) work() []instance { return where(r.censuses[0].running, instance.isWork) }
+
+// lastSeen returns the time of the last census that has an instance.
+func (r record) lastSeen(i instance) (at time.Time) {
+	for _, c := range r.censuses {
+		if slices.Contains(c.running, i) {
+			at = c.at
+		}
+	}
+	return at
+}
+
+// discarded returns how many tasks have finished without the rack accepting their result.
+func (r record) discarded() int {
+	return max(0, len(where(r.finished, func(i instance) bool { return i.role == task }))-r.accepted)
+}
+
+// ticks returns when each run of the timer tick was first seen.
+func (r record) ticks() (starts []time.Time) {
+	seen := map[instance]bool{}
+	for _, c := range r.censuses {
+		for _, i := range c.of(tick) {
+			if !seen[i] {
+				starts = append(starts, c.at)
+			}
+			seen[i] = true
+		}
+	}
+	return starts
 }
 
 // named returns how long after the start of the fault the status first named a machine at fault.

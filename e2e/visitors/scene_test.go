@@ -20,6 +20,7 @@ type scene struct {
 	twinsEnded        sync.WaitGroup
 	repairs           []func() error
 	deployment        *api.Deployment // which must succeed in spite of the fault
+	job               api.JobID       // whose tasks run during the fault
 
 	observing context.Context
 	observers sync.WaitGroup
@@ -51,10 +52,12 @@ func (r *rack) play(c faultCase) record {
 		s.seen.unhealed = err.Error()
 	} else {
 		s.seen.failedOver = s.nodeOf(database) != primary
+		s.awaitTicks()
 	}
 	stop()
+	s.endJob()
 	s.seen.stored = s.readBack()
-	r.reusable = s.seen.unhealed == "" && !c.spoils && !r.distrusts
+	r.reusable = s.seen.unhealed == "" && !c.spoils && !r.distrusts && len(s.seen.missedTicks()) == 0
 	for _, p := range promises {
 		if found := p.check(s.seen); len(found) > 0 && !c.compared {
 			s.T.Errorf("BROKEN %s: %s", p.name, strings.Join(found, "; "))
@@ -75,6 +78,7 @@ func (s *scene) prepare(c faultCase) {
 		c.before(s)
 	}
 	s.check(s.until(deployMax, s.whole))
+	s.startJob()
 	s.seen.censuses = []census{s.census()}
 	s.startControl(s.seen.censuses[0])
 	s.toRack = s.browser("unix", s.socket(rackPort))

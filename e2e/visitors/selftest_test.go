@@ -61,6 +61,39 @@ func doubling(what role, at int) edit {
 	return func(r *record) { r.censuses[at].running = append(r.censuses[at].running, instance{what, "node3", "d"}) }
 }
 
+// working adds a task on node1 that runs until the end, finishes, and counts.
+func working(r *record) {
+	running := instance{task, "node1", "t"}
+	for n := range r.censuses {
+		r.censuses[n].running = append(r.censuses[n].running, running)
+	}
+	r.finished = []instance{running}
+	r.accepted = 1
+}
+
+// killing ends the instances of a role at some second, before they have finished.
+func killing(what role, at int) edit {
+	is := func(i instance) bool { return i.role == what }
+	return func(r *record) {
+		for n := at; n < len(r.censuses); n++ {
+			r.censuses[n].running = slices.DeleteFunc(r.censuses[n].running, is)
+		}
+		r.finished = slices.DeleteFunc(r.finished, is)
+	}
+}
+
+// ticking lets a run of the timer tick start at each of some seconds. Runs are due at 60, 120, 180 and 240.
+func ticking(starts ...int) edit {
+	return func(r *record) {
+		r.ticksUntil = second(299)
+		for _, at := range starts {
+			for n := at; n < at+4; n++ {
+				r.censuses[n].running = append(r.censuses[n].running, instance{tick, "node2", fmt.Sprint(at)})
+			}
+		}
+	}
+}
+
 func under(t terms) edit { return func(r *record) { r.terms = t } }
 
 func edited(edits ...edit) record {
@@ -78,6 +111,11 @@ func TestEachPromiseCanBeBroken(t *testing.T) {
 	mute := func(r *record) { r.statuses = nil }
 	thaw := func(r *record) { r.thaws = []time.Time{second(150)} }
 	restart := func(r *record) { r.censuses[299].running[0].id = "new" }
+	powerLoss := func(r *record) { r.lostPower = []string{"node1"} }
+	timerCutOff := func(r *record) { r.culprits = []string{"node2"} }
+	brief := func(r *record) { r.repaired = second(30) }
+	announced := func(r *record) { r.announced = []stream{uploads} }
+	headless := under(terms{noLeader: true})
 	for _, c := range []struct {
 		name, want string
 		edits      []edit
@@ -88,6 +126,10 @@ func TestEachPromiseCanBeBroken(t *testing.T) {
 		{"a gain elsewhere", "never worse", []edit{failing(pages, 8, 0), failing(posts, 0, 200)}},
 		{"a harmless fault", "never worse", []edit{failing(pages, 1, 0), under(terms{harmless: true})}},
 		{"a volume given up for nothing", "never worse", []edit{failing(uploads, 50, 0)}},
+		{"a volume given up for a gain elsewhere", "never worse", []edit{failing(uploads, 50, 30), failing(pages, 0, 50)}},
+		{"announced downtime", "", []edit{failing(uploads, 12, 0), announced, under(maintenance)}},
+		{"more downtime than a move", "never worse", []edit{failing(uploads, 20, 100), announced, under(maintenance)}},
+		{"downtime of another service", "never worse", []edit{failing(lookups, 1, 100), announced, under(maintenance)}},
 		{"a volume restarted afterwards", "never worse", []edit{failing(uploads, 158, 150), told}},
 		{"no takeover", "it heals", []edit{failing(lookups, 150, 150), told}},
 		{"nothing to take over", "", []edit{failing(lookups, 150, 150), told, under(terms{noSpare: true})}},
@@ -112,6 +154,23 @@ func TestEachPromiseCanBeBroken(t *testing.T) {
 		{"a refused row", "", []edit{failing(orders, 1, 1), func(r *record) { r.stored[orders][0] = "" }}},
 		{"an unreadable volume", "no write lost", []edit{func(r *record) { delete(r.stored, uploads) }}},
 		{"a restart", "copies are kept", []edit{restart, under(terms{keeps: true})}},
+		{"a task finishes", "", []edit{working}},
+		{"a killed task", "no work lost", []edit{working, killing(task, 151)}},
+		{"a task without power", "", []edit{working, killing(task, 1), powerLoss}},
+		{"a discarded result", "no work lost", []edit{working, func(r *record) { r.accepted = 0 }}},
+		{"a run killed on a healthy node", "no work lost", []edit{killing(timer, 60), powerLoss}},
+		{"a lease ends on a node that is cut off", "", []edit{killing(timer, 60), timerCutOff}},
+		{"a lease ends without a leader", "", []edit{killing(timer, 60), headless}},
+		{"a run killed before its lease ends", "no work lost", []edit{killing(timer, 20), timerCutOff}},
+		{"a lease ends after a brief fault", "no work lost", []edit{killing(timer, 60), timerCutOff, brief}},
+		{"a lease ends in maintenance", "no work lost", []edit{killing(timer, 60), under(terms{noLeader: true, planned: true})}},
+		{"every tick", "", []edit{ticking(1, 61, 121, 181, 241), under(terms{keeps: true})}},
+		{"a late tick", "", []edit{ticking(125, 126, 181, 241)}},
+		{"a missed tick", "timers run", []edit{ticking(1, 121, 181, 241)}},
+		{"one tick made up", "", []edit{ticking(155, 181, 241), headless}},
+		{"no tick made up", "timers run", []edit{ticking(181, 241), headless}},
+		{"ticks without power", "", []edit{ticking(181, 241), powerLoss}},
+		{"no tick after the power is back", "timers run", []edit{ticking(241), powerLoss}},
 	} {
 		if got := strings.Join(broken(edited(c.edits...)), ", "); got != c.want {
 			t.Errorf("%s breaks %q, want %q", c.name, got, c.want)

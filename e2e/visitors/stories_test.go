@@ -110,6 +110,14 @@ func peersCutHeals(s *scene) {
 	s.expectService()
 }
 
+// partVolumeFromDatabase moves the database's primary away if it shares a node with the volume.
+func partVolumeFromDatabase(s *scene) {
+	s.check(s.until(deployMax, s.whole))
+	if m := s.machine(s.census().of(files)[0].machine); m == s.nodeOf(database) {
+		s.Must("resources", "move", "database", "-a", "shop", "--yes", "--node", except(s.nodes(), m)[0].Name())
+	}
+}
+
 func crashWithoutMajority(s *scene) {
 	s.stopServers(s.leader(), s.follower())
 	s.wait(patience)

@@ -24,6 +24,14 @@ const (
 	tellMax = time.Minute
 	// thawMax is how long a machine may take after a pause to end a process whose lease has expired meanwhile.
 	thawMax = 3 * time.Second
+	// downtimeMax is how long a stream may fail if a drain's preview has announced downtime: one move and one start.
+	downtimeMax = boot + 7*time.Second
+	// leaseOutlasts is the longest fault that a lease must survive.
+	leaseOutlasts = 30*time.Second + slack
+	// leaseMin is how long a process with a lease keeps running in a longer fault, at least.
+	leaseMin = 45 * time.Second
+	// resumeMax is how long after the repair the servers may need to lead the nodes again.
+	resumeMax = 30 * time.Second
 )
 
 // promise is a rule that every record must satisfy. Its check returns the violations.
@@ -42,6 +50,8 @@ var promises = []promise{
 	{"at most one", atMostOne},
 	{"no write lost", noWriteLost},
 	{"copies are kept", copiesKept},
+	{"no work lost", noWorkLost},
+	{"timers run", timersRun},
 }
 
 // broken returns the names of the promises that a record breaks.
@@ -61,12 +71,17 @@ func (r record) tolerance() int { return int(slack/pace) + r.repeats*int(slackPe
 func neverWorse(r record) (found []string) {
 	tolerance := r.tolerance()
 	for _, s := range streams {
-		if n := r.excess(s); n > tolerance && r.knownGap(s) == "" {
+		if slices.Contains(r.announced, s) {
+			if n := len(failures(r.visits, s)); n > int(downtimeMax/pace) {
+				found = append(found, fmt.Sprintf("%d %s failed, which is more than a move explains", n, s.name))
+			}
+		} else if n := r.excess(s); n > tolerance && r.knownGap(s) == "" {
 			found = append(found, fmt.Sprintf("%d more %s failed than in the control; %d are tolerated", n, s.name, tolerance))
 		}
 	}
-	failed := len(where(r.visits, visit.failed))
-	baseline := len(where(r.control, visit.failed))
+	unannounced := func(v visit) bool { return v.failed() && !slices.Contains(r.announced, v.stream) }
+	failed := len(where(r.visits, unannounced))
+	baseline := len(where(r.control, unannounced))
 	if failed > baseline+tolerance*len(streams) || r.harmless && failed > 0 {
 		found = append(found, fmt.Sprintf("%d requests failed, and %d in the control", failed, baseline))
 	}
@@ -158,6 +173,54 @@ func copiesKept(r record) (found []string) {
 		}
 	}
 	return found
+}
+
+// noWorkLost requires every task and timer run to finish and to count, unless the fault itself has ended it.
+func noWorkLost(r record) (found []string) {
+	for _, gone := range where(r.lost(), instance.isWork) {
+		if !slices.Contains(r.lostPower, gone.machine) && !r.leaseEnded(gone) {
+			found = append(found, fmt.Sprintf("the %s on %s was killed after second %.0f", gone.role, gone.machine,
+				r.lastSeen(gone).Sub(r.began).Seconds()))
+		}
+	}
+	if n := r.discarded(); n > 0 {
+		found = append(found, fmt.Sprintf("%d tasks have finished, and their results were discarded", n))
+	}
+	return found
+}
+
+// leaseEnded reports whether a timer run was stopped so that it cannot overlap with the next, as the manual says.
+func (r record) leaseEnded(i instance) bool {
+	cutOff := r.noLeader || slices.Contains(r.culprits, i.machine)
+	long := r.repaired.Sub(r.began) > leaseOutlasts && r.lastSeen(i).Sub(r.began) >= leaseMin
+	return i.role == timer && !r.planned && cutOff && long
+}
+
+func timersRun(r record) (found []string) {
+	for _, due := range r.missedTicks() {
+		found = append(found, fmt.Sprintf("the run that was due at second %.0f is missing", due.Sub(r.began).Seconds()))
+	}
+	return found
+}
+
+// missedTicks returns the minutes that have no run of their own. A run may be late, so it matches the newest first.
+func (r record) missedTicks() (missed []time.Time) {
+	starts := r.ticks()
+	for due := r.ticksUntil.Truncate(time.Minute); due.After(r.began); due = due.Add(-time.Minute) {
+		if last := len(starts) - 1; last >= 0 && !starts[last].Before(due) {
+			starts = starts[:last]
+		} else if !r.maySkip(due) {
+			missed = append(missed, due)
+		}
+	}
+	return missed
+}
+
+// maySkip reports whether a tick need not run. A machine without power would not have run it either. And of the runs
+// that are due while no node has a leader, the rack makes up only one.
+func (r record) maySkip(due time.Time) bool {
+	overtaken := due.Add(time.Minute).Before(r.repaired.Add(resumeMax))
+	return len(r.lostPower) > 0 && due.Before(r.repaired) || (r.noLeader || r.lostServers) && overtaken
 }
 
 // noWorseThan compares two racks under the same fault. They may place their copies differently, so it compares the

@@ -31,12 +31,14 @@ func TestASampleOfFaults(t *testing.T) {
 			isolated.lasting(30, lone),
 			serverDead.lasting(20, leader).expecting(unnoticed),
 			faultCase{name: "peers-cut-heals", fault: peersCutHeals},
+			drained(lone).duringDeployment(),
 			faultCase{name: "blackout", fault: blackout, terms: terms{noLeader: true, noSpare: true}}),
 		on(separate,
 			crashing(web, web),
 			crashing(engine, database).expecting(unnoticed),
 			serversCut(30).duringDeployment(),
 			diskFull.untilNamed(files),
+			volumeCutOff(peersCut, 60),
 			faultCase{name: "singleton-cut-off", fault: takeover(singleton)})))
 }
 

@@ -1,7 +1,8 @@
 // Command app is the app that visitors use. It starts slowly, and works on one request at a time.
 //
 //	app serve NAME  answers on PORT after BOOT, takes WORK for each request, and signs each answer with NAME
-//	app idle NAME   runs until it is stopped
+//	app idle NAME   runs until it is stopped, or until SIGUSR1 says that its work is finished
+//	app nap NAME    runs for a few seconds
 //	app migrate     creates the table
 //	app done        exits successfully
 package main
@@ -21,6 +22,7 @@ import (
 const (
 	queueMax   = 2 * time.Second // how long a request waits for the worker
 	attemptMax = 2 * time.Second // how long one attempt to write may take
+	napTime    = 4 * time.Second // long enough for a census to see it
 	writeMax   = 5 * time.Second
 	migrateMax = 5 * time.Minute
 )
@@ -33,7 +35,11 @@ func main() {
 	case "serve":
 		err = serve(ctx, os.Args[2])
 	case "idle":
-		<-ctx.Done()
+		working, stop := signal.NotifyContext(ctx, syscall.SIGUSR1)
+		defer stop()
+		<-working.Done()
+	case "nap":
+		time.Sleep(napTime)
 	case "migrate":
 		err = retry(ctx, migrateMax, newPostgres().migrate)
 	}
