@@ -100,7 +100,8 @@ func (o operator) awaitVoters(want int) {
 	o.T.Helper()
 	o.Await(fmt.Sprint(want, " voters"), time.Minute, func() (string, bool) {
 		all, err := o.Client.Servers(o.T.Context())
-		voters := slices.DeleteFunc(slices.Clone(all), func(s api.Server) bool { return !s.Voter || s.Status != "alive" })
+		silent := func(s api.Server) bool { return !s.Voter || s.Status != "alive" }
+		voters := slices.DeleteFunc(slices.Clone(all), silent)
 		return fmt.Sprintf("%+v, %v", all, err), len(voters) == want
 	})
 }
@@ -164,7 +165,8 @@ func (o operator) processes(filter client.ProcessFilter) []api.ProcessInfo {
 
 // checkStops allows only the deployment and the drain's preview to stop copies. All other work must have finished.
 func (o operator) checkStops(before []api.ProcessInfo, plan api.DrainPlan) {
-	if job, err := o.Job(o.T.Context(), "shop", "report"); err != nil || job.Succeeded != job.Tasks || job.Interrupted > 0 {
+	job, err := o.Job(o.T.Context(), "shop", "report")
+	if err != nil || job.Succeeded != job.Tasks || job.Interrupted > 0 {
 		o.T.Errorf("not every task has finished in its first try: %+v, %v", job, err)
 	}
 	now := o.processes(client.ProcessFilter{All: true})

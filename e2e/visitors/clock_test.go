@@ -19,6 +19,7 @@ func wrongClock(name string, offset time.Duration, of role) faultCase {
 		before: (*scene).makeClocksSettable,
 		fault: func(s *scene) {
 			m := s.victim(of)
+			s.seen.wrongServerClock = m.server != nil
 			s.check(s.setClock(m, offset))
 			s.blame(func() error { return s.setClock(m, 0) }, m)
 			if m.agent != nil {

@@ -29,6 +29,7 @@ func (s *scene) unplug(m *machine) {
 // isolate cuts a machine off from all others. The load balancer still reaches it.
 func (s *scene) isolate(m *machine) {
 	s.seen.lostPeers = true
+	s.seen.isolated = true
 	s.check(s.Partition([]int{m.number}, numbers(except(s.machines, m))))
 	s.blame(s.HealAll, m)
 }

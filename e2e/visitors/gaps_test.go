@@ -23,7 +23,12 @@ var knownGaps = []gap{
 
 // knownGap returns the name of the gap that explains why a stream has lost too many requests; "" if there is none.
 func (r record) knownGap(s stream) string {
-	if n := r.excess(s); n <= r.tolerance() || n > int(gapMax/pace) {
+	switch n := r.excess(s); {
+	case n <= r.tolerance():
+		return ""
+	case isolatedVolume(r, s): // this one lasts as long as the fault
+		return "the volume is on a node that reaches no other machine"
+	case n > int(gapMax/pace):
 		return ""
 	}
 	for _, g := range knownGaps {
@@ -48,9 +53,26 @@ func strandedOnlyCopy(r record, s stream) bool {
 	return r.lostPeers && !r.pinned(s) && len(copies) == 1 && slices.Contains(r.culprits, copies[0].machine)
 }
 
+// isolatedVolume: the load balancer drops the node, which costs the volume the requests that still arrived there. That
+// must save more requests than it costs, and end with the fault.
+func isolatedVolume(r record, s stream) bool {
+	late := func(v visit) bool { return v.sent.After(r.repaired) }
+	afterwards := len(where(failures(r.visits, s), late)) - len(where(failures(r.control, s), late))
+	gains := len(where(r.visits, visit.failed)) < len(where(r.control, visit.failed))
+	return r.isolated && r.pinned(s) && gains && afterwards <= r.tolerance()
+}
+
+// wentToSilentNode reports whether a timer was due before the leader could notice a long fault. Its run may have gone to
+// the faulty node. The rack does not repeat it, because it cannot tell whether the node has started it.
+func (r record) wentToSilentNode(due time.Time) bool {
+	unnoticed := due.Before(r.began.Add(calm)) || r.repeats > 0 && due.Before(r.repaired)
+	return unnoticed && !r.planned && !r.keeps
+}
+
 func TestAKnownGapExcusesNothingElse(t *testing.T) {
 	failedOver := func(r *record) { r.failedOver = true }
 	lostPeers := func(r *record) { r.lostPeers = true }
+	isolated := func(r *record) { r.isolated = true }
 	loneOn := func(machine string) edit {
 		return func(r *record) { r.censuses[0].running = append(r.censuses[0].running, instance{lone, machine, "d"}) }
 	}
@@ -67,6 +89,9 @@ func TestAKnownGapExcusesNothingElse(t *testing.T) {
 		"a copy that moves late":        {[]edit{failing(lookups, 20, 0), lostPeers, loneOn("node1")}, false},
 		"a copy on another node":        {[]edit{failing(lookups, 10, 0), lostPeers, loneOn("node2")}, false},
 		"a stranded volume":             {[]edit{failing(uploads, 10, 0), lostPeers}, false},
+		"an isolated volume":            {[]edit{failing(uploads, 150, 100), failing(pages, 0, 100), isolated}, true},
+		"an isolated volume, no gain":   {[]edit{failing(uploads, 150, 100), isolated}, false},
+		"a volume that returns late":    {[]edit{failing(uploads, 160, 100), failing(pages, 0, 100), isolated}, false},
 		"another fault":                 {[]edit{failing(lookups, 10, 0), loneOn("node1")}, false},
 	} {
 		r := flawless()

@@ -104,6 +104,8 @@ type record struct {
 	thaws                  []time.Time // when paused machines continued
 	failedOver             bool        // the database has its primary on another machine at the end
 	lostPeers              bool        // a node reached no other node, and the load balancer reached it
+	isolated               bool        // that node did not reach the servers either
+	wrongServerClock       bool        // the clock of a server has jumped
 	lostServers            bool        // no node reached a server
 	lostPower              []string    // the machines whose programs the fault itself has ended
 	announced              []stream    // those for which the preview of a drain has announced downtime

@@ -17,7 +17,9 @@ func (r record) result() string {
 	if after, ok := r.named(); ok {
 		named = fmt.Sprintf("%.0fs", after.Seconds())
 	}
-	return fmt.Sprintf("fault=%.0fs requests=%d failed=%d baseline=%d healed=%.0fs named=%s lost=%d work-lost=%d ticks=%d broken=%q",
+	const format = "fault=%.0fs requests=%d failed=%d baseline=%d healed=%.0fs named=%s " +
+		"lost=%d work-lost=%d ticks=%d broken=%q"
+	return fmt.Sprintf(format,
 		r.repaired.Sub(r.began).Seconds(), len(r.visits), len(where(r.visits, visit.failed)),
 		len(where(r.control, visit.failed)), r.healed().Seconds(), named, len(r.lost()),
 		len(where(r.lost(), instance.isWork))+r.discarded(), len(r.ticks()), broken(r))

@@ -115,6 +115,8 @@ func TestEachPromiseCanBeBroken(t *testing.T) {
 	timerCutOff := func(r *record) { r.culprits = []string{"node2"} }
 	brief := func(r *record) { r.repaired = second(30) }
 	announced := func(r *record) { r.announced = []stream{uploads} }
+	onlyServer := terms{noLeader: true, planned: true}
+	late := func(r *record) { r.began = second(58) }
 	headless := under(terms{noLeader: true})
 	for _, c := range []struct {
 		name, want string
@@ -126,7 +128,7 @@ func TestEachPromiseCanBeBroken(t *testing.T) {
 		{"a gain elsewhere", "never worse", []edit{failing(pages, 8, 0), failing(posts, 0, 200)}},
 		{"a harmless fault", "never worse", []edit{failing(pages, 1, 0), under(terms{harmless: true})}},
 		{"a volume given up for nothing", "never worse", []edit{failing(uploads, 50, 0)}},
-		{"a volume given up for a gain elsewhere", "never worse", []edit{failing(uploads, 50, 30), failing(pages, 0, 50)}},
+		{"a volume traded away", "never worse", []edit{failing(uploads, 50, 30), failing(pages, 0, 50)}},
 		{"announced downtime", "", []edit{failing(uploads, 12, 0), announced, under(maintenance)}},
 		{"more downtime than a move", "never worse", []edit{failing(uploads, 20, 100), announced, under(maintenance)}},
 		{"downtime of another service", "never worse", []edit{failing(lookups, 1, 100), announced, under(maintenance)}},
@@ -163,10 +165,12 @@ func TestEachPromiseCanBeBroken(t *testing.T) {
 		{"a lease ends without a leader", "", []edit{killing(timer, 60), headless}},
 		{"a run killed before its lease ends", "no work lost", []edit{killing(timer, 20), timerCutOff}},
 		{"a lease ends after a brief fault", "no work lost", []edit{killing(timer, 60), timerCutOff, brief}},
-		{"a lease ends in maintenance", "no work lost", []edit{killing(timer, 60), under(terms{noLeader: true, planned: true})}},
+		{"a lease ends in maintenance", "no work lost", []edit{killing(timer, 60), under(onlyServer)}},
 		{"every tick", "", []edit{ticking(1, 61, 121, 181, 241), under(terms{keeps: true})}},
 		{"a late tick", "", []edit{ticking(125, 126, 181, 241)}},
 		{"a missed tick", "timers run", []edit{ticking(1, 121, 181, 241)}},
+		{"a tick at the start of a fault", "", []edit{ticking(121, 181, 241), late}},
+		{"a tick at the start of maintenance", "timers run", []edit{ticking(121, 181, 241), late, under(maintenance)}},
 		{"one tick made up", "", []edit{ticking(155, 181, 241), headless}},
 		{"no tick made up", "timers run", []edit{ticking(181, 241), headless}},
 		{"ticks without power", "", []edit{ticking(181, 241), powerLoss}},

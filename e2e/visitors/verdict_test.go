@@ -217,8 +217,12 @@ func (r record) missedTicks() (missed []time.Time) {
 }
 
 // maySkip reports whether a tick need not run. A machine without power would not have run it either. And of the runs
-// that are due while no node has a leader, the rack makes up only one.
+// that are due while no node has a leader, the rack makes up only one. A leader whose clock goes back does not repeat the
+// times that it has already passed.
 func (r record) maySkip(due time.Time) bool {
+	if r.wrongServerClock || r.wentToSilentNode(due) {
+		return true
+	}
 	overtaken := due.Add(time.Minute).Before(r.repaired.Add(resumeMax))
 	return len(r.lostPower) > 0 && due.Before(r.repaired) || (r.noLeader || r.lostServers) && overtaken
 }
