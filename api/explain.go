@@ -101,19 +101,20 @@ type WhatIf struct {
 
 // Eviction is a process that would be stopped to make room for a more important one.
 type Eviction struct {
-	Process ProcessID   `json:"process"`
-	App     AppName     `json:"app"`
-	Service ServiceName `json:"service"`
-	Kind    Kind        `json:"kind"`
-	Node    NodeID      `json:"node"`
-	Reason  string      `json:"reason"` // "makes room for shop/web (priority 80)"
+	Process  ProcessID   `json:"process"`
+	App      AppName     `json:"app"`
+	Service  ServiceName `json:"service"`
+	Kind     Kind        `json:"kind"`
+	Node     NodeID      `json:"node"`
+	NodeName string      `json:"node_name"`
+	Reason   string      `json:"reason"` // "makes room for shop/web (priority 80)"
 	// Unplaced means that its service would then lack a copy, until a node has room.
 	Unplaced bool `json:"unplaced,omitempty"`
 }
 
 // String describes the eviction in one line.
 func (e Eviction) String() string {
-	text := fmt.Sprintf("%s/%s %s on node %s %s", e.App, e.Service, e.Process, e.Node, e.Reason)
+	text := fmt.Sprintf("%s/%s %s on node %s %s", e.App, e.Service, e.Process, e.NodeName, e.Reason)
 	if e.Unplaced {
 		return text + ", and is down until a node has room"
 	}

@@ -194,3 +194,24 @@ func TestADrainMovesAServiceThatTheNextReleaseRemoves(t *testing.T) {
 		t.Errorf("the copies are %s, want one that is ready on n2", liveCopies(r))
 	}
 }
+
+// TestAStoppedHookHasNotSucceeded: its program exits with 0 when it gets its stop signal.
+func TestAStoppedHookHasNotSucceeded(t *testing.T) {
+	r := playStory(t, "node n1; release v1 web=1 hooks behave=(task=5m); promote v1; run 10s")
+	hook := slices.Collect(r.State.View().LiveOf(shopWeb))[0]
+	ended := hook.Observed
+	ended.State, ended.Finished = api.StateExited, r.Now()
+	for _, cmd := range []state.Command{
+		state.StopProcess{Process: hook.ID, Cause: api.StopShutdown, Reason: "the drain has reached its deadline"},
+		state.Reporting(hook.Node, map[api.ProcessID]api.ProcessStatus{hook.ID: ended}),
+	} {
+		if err := r.Apply(cmd); err != nil {
+			t.Fatal(err)
+		}
+	}
+	playOn(t, r, "run 1m")
+	d := slices.Collect(r.State.View().Deployments("shop"))[0]
+	if d.Failure == nil || !strings.Contains(d.Failure.Reason, "was stopped before its end: the drain") {
+		t.Errorf("the deployment is %s: %+v", d.Status, d.Failure)
+	}
+}

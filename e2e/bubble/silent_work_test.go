@@ -115,3 +115,13 @@ func TestAWrongPortIsAShortOutage(t *testing.T) {
 		})
 	}
 }
+
+// TestARollbackMayStartSlowly: the release that it replaces starts quickly, which says nothing about the older one.
+func TestARollbackMayStartSlowly(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		slow := r.deploy("shop", services("", `web: port: 80, environment: [BOOT=100s], volumes: ["/data"]`))
+		succeeded(r, slow)
+		succeeded(r, r.set("shop", map[string]string{"BOOT": "1s"}))
+		r.types("slipway rollback "+string(slow.Release)+" -a shop", "is live")
+	})
+}

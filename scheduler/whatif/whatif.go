@@ -231,9 +231,10 @@ func (w *question) apply(plan api.Plan) []api.NodeID {
 		}
 		w.o.end(p, api.StateExited, api.DesiredStop, s.Reason)
 		touched = append(touched, p.Node)
-		if plan.Evicted[p.ID] && w.o.bornID[p.ID] == nil {
-			w.evicted = append(w.evicted,
-				api.Eviction{Process: p.ID, App: p.App, Service: p.Service, Kind: p.Kind, Node: p.Node, Reason: s.Reason})
+		if n, known := w.o.Node(p.Node); known && plan.Evicted[p.ID] && w.o.bornID[p.ID] == nil {
+			w.evicted = append(w.evicted, api.Eviction{
+				Process: p.ID, App: p.App, Service: p.Service, Kind: p.Kind, Node: n.ID, NodeName: n.Name, Reason: s.Reason,
+			})
 		}
 		if plan.Evicted[p.ID] && p.Kind == api.KindService {
 			w.keys[p.Key()] = true

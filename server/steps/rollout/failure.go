@@ -184,14 +184,25 @@ const elsewhereMin = time.Minute
 
 // bootPatience returns how long a copy may take until its first healthy answer. If it listens elsewhere, and the old
 // copy had to stop first, waiting is an outage that a rollback would end. Then it gets twice the time that the old copy
-// needed, on top of elsewhereMin. A database gets the full time, because it may be converting its data.
+// needed, on top of elsewhereMin. A database gets the full time, because it may be converting its data. So does
+// a release that has worked before, or a rollback to one that starts slowly could never succeed.
 func (p *pass) bootPatience(q *api.Process, spec *api.ServiceSpec) time.Duration {
 	if spec.ProgressDeadline == 0 && spec.Resource == "" && listensElsewhere(&q.Observed, spec) {
-		if took, ok := p.stoppedFor(q); ok {
+		if took, ok := p.stoppedFor(q); ok && !p.hasWorkedBefore(q) {
 			return min(bootMax, elsewhereMin+2*took.Round(time.Second))
 		}
 	}
 	return max(bootMax, spec.ProgressDeadline)
+}
+
+// hasWorkedBefore reports whether a deployment has succeeded with copies like this one.
+func (p *pass) hasWorkedBefore(q *api.Process) bool {
+	for d := range p.v.Deployments(q.App) {
+		if d.Status == api.DeploySucceeded && p.v.SameProcesses(d.Release, q.Release, q.Service) {
+			return true
+		}
+	}
+	return false
 }
 
 // listensElsewhere reports whether a copy has opened sockets, but not the one that its health check needs.

@@ -50,7 +50,9 @@ func (p *pass) runBeforeHooks(d *api.Deployment) (running bool, failure *api.Fai
 				cmp.Or(q.Waiting, q.Observed.Message, "nobody knows why")))
 		case q.Live():
 			return true, nil
-		case q.Observed.State != api.StateExited || q.Observed.ExitCode != 0:
+		case q.Desired != api.DesiredRun: // many programs exit with 0 when they get their stop signal
+			return false, newFailure(q, fmt.Sprintf("%s was stopped before its end: %s", api.HookBefore, q.Reason))
+		case !steps.Completed(q):
 			return false, newFailure(q, fmt.Sprintf("%s failed: %s", api.HookBefore, q.Observed.Message))
 		}
 	}
