@@ -155,6 +155,7 @@ func (s *Server) RemoveServer(ctx context.Context, id string, force bool, as sta
 	rack := members.Rack{Servers: servers}
 	if !force {
 		rack.Lacks = s.askLacks(ctx, servers, removeFilesMax)
+		s.confirmAlive(ctx, rack.Servers)
 	}
 	if err := rack.MayLeave(id, force); err != nil {
 		return err
@@ -170,6 +171,23 @@ func (s *Server) RemoveServer(ctx context.Context, id string, force bool, as sta
 	}
 	as.Command = state.RemoveServer{ID: id}
 	return term.Tell(ctx, s.store, as)
+}
+
+// confirmAlive marks the servers as silent that do not answer from now on. One that has just died is still listed as
+// alive for a few seconds, and a removal that relied on its vote would leave the rack without a majority.
+func (s *Server) confirmAlive(ctx context.Context, servers []api.Server) {
+	const lookEvery = 20 * time.Millisecond
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(ctx, 3*membersEvery)
+	defer cancel()
+	for i := range servers {
+		one := &servers[i]
+		for one.Status == "alive" && !one.Leader && !s.store.Contact(one.ID).After(began) {
+			if !term.Sleep(ctx, lookEvery) {
+				one.Status = "silent"
+			}
+		}
+	}
 }
 
 // Servers describes the servers of the rack. It works only on the leader.

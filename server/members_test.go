@@ -33,6 +33,9 @@ func TestTheWrongServerIsNotRemoved(t *testing.T) {
 	rack := admin(t, all[0], all)
 	dead, living := all[2].identity.Name().ID, all[1].identity.Name().ID
 	all[2].end()
+	if err := rack.RemoveServer(t.Context(), living); err == nil || !strings.Contains(err.Error(), "lose their majority") {
+		t.Fatalf("removing a living server right after another has died: %v", err)
+	}
 	awaitServers(t, rack, "a silent server", func(servers []api.Server) bool {
 		return slices.ContainsFunc(servers, func(s api.Server) bool { return s.Status == "silent" && s.Lacks == nil })
 	})
