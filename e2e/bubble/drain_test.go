@@ -165,3 +165,17 @@ func TestSpreadingOnRequest(t *testing.T) {
 		r.types("slipway nodes spread", "0 moved")
 	})
 }
+
+// TestAStoppedOneOffHasNotSucceeded: its program exits with 0 when it gets its stop signal.
+func TestAStoppedOneOffHasNotSucceeded(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		succeeded(r, r.deploy("shop", slowApp(1, "")))
+		time.AfterFunc(10*time.Second, func() {
+			if _, err := r.UpdateNode(r.ctx, "n1", client.NodeChange{Draining: new(true), Deadline: new(time.Second)}); err != nil {
+				t.Error(err)
+			}
+		})
+		_, err := r.tries("slipway run web -a shop -- work")
+		r.refused(err, "was stopped before its end: the drain of node n1")
+	})
+}
