@@ -70,7 +70,18 @@ func host(t *testing.T, m machine, old, now string) {
 		"apt-get -y upgrade && cat /proc/sys/kernel/random/boot_id >/root/patched")
 	m.run(t, `test -s /root/patched && ! grep -qf /root/patched /proc/sys/kernel/random/boot_id`)
 	m.await(t, "30", curl)
+	drainStays(t, m)
 	m.run(t, "systemctl --failed --quiet | grep . && exit 1 || true")
+}
+
+// drainStays checks that systemd does not restart an agent that slipwayd drain has stopped.
+func drainStays(t *testing.T, m machine) {
+	m.run(t, "slipwayd drain")
+	if got := m.run(t, "sleep 10; systemctl is-active slipway-agent || true"); got != "inactive" {
+		t.Errorf("ten seconds after the drain, the agent is %s", got)
+	}
+	m.run(t, "systemctl start slipway-agent")
+	m.await(t, "30", curl)
 }
 
 // checkRuntime checks that the package has brought crun to Debian 13 only, and that containers use it there.
