@@ -274,7 +274,7 @@ var Mutants = []Mutant{
 	{"use a database that is still being loaded", "raftstore/state/volume_restore.go",
 		"case !filled || p.Observed.State != api.StateExited:", "case !filled || p == nil:",
 		Finder{"./raftstore/state", "TestARestoreSwitchesOnlyAtItsEnd"}},
-	{"a move leaves the copies running", "raftstore/state/volume_move.go", "c.retire(p, r.Paused())", "_ = p",
+	{"a move leaves the copies running", "raftstore/state/volume_move.go", "c.retire(p, api.StopData, r.Paused())", "_ = p",
 		scenario("TestADrainMovesTheVolumes")},
 	{"another image gets a volume before its backup", "server/steps/rollout/backups.go", "case len(unsaved) == 0:",
 		"case len(unsaved) >= 0:", Finder{"./e2e/bubble", "TestWhileADeploymentWaitsForItsBackup"}},
