@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -31,9 +32,14 @@ type rig struct {
 
 func newRig(t testing.TB, edit ...func(*Config)) *rig {
 	t.Helper()
+	dir, err := os.MkdirTemp("", "router") // t.TempDir has the test's name, which may be too long for a socket's path
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
 	cfg := Config{
 		HTTPAddr:      "127.0.0.1:0",
-		ControlSocket: filepath.Join(t.TempDir(), "router.sock"),
+		ControlSocket: filepath.Join(dir, "router.sock"),
 		ShutdownLimit: 5 * time.Second,
 		// Package http1 serves every request that it can.
 		bounds: bounds{headerReadMax, clientStallMax, clientsMax, 0},

@@ -122,8 +122,8 @@ func TestAMillionPathsLeaveRealRoutesVisible(t *testing.T) {
 		if total != 1_005_003 || counted["GET /orders/:id"] < 4950 || visit(&s, "/rare", 200) != "GET /rare" {
 			t.Errorf("%s: %d requests in %v", name, total, counted)
 		}
-		if flood.status == 404 && len(counted) != 3 {
-			t.Errorf("a scanner has made routes: %v", counted)
+		if flood.status == 404 && (len(counted) != 3 || len(s.table.routes) != 3) {
+			t.Errorf("a scanner has made routes: %d in the table, and %v", len(s.table.routes), counted)
 		}
 	}
 }
