@@ -45,7 +45,11 @@ func TestACommandOutlivesItsConnection(t *testing.T) {
 	r.Launch()
 	for _, p := range r.live("shop") {
 		if p.Kind == api.KindRun {
-			r.Must("ps", "stop", string(p.ID), "-a", "shop")
+			r.Await("the end of the one-off", time.Minute, func() (string, bool) {
+				said, _ := r.Slipway("exec", string(p.ID), "-a", "shop", "--", "/testapp", "release") // it dies with its container
+				now, err := r.Process(ctx, "shop", p.ID)
+				return said, err == nil && !now.Ended.IsZero()
+			})
 		}
 	}
 	_ = cmd.Wait() // the exit code says it all

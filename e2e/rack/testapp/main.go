@@ -208,6 +208,8 @@ func tool(name string, args []string) int {
 		c := make(chan os.Signal, 1)
 		signal.Notify(c, syscall.SIGTERM)
 		<-c
+	case "release": // lets the container's program end, without the rack stopping it
+		err = syscall.Kill(1, syscall.SIGTERM)
 	default:
 		err = fmt.Errorf("no tool %q", name)
 	}
