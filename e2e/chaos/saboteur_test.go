@@ -279,7 +279,7 @@ func (m *machines) remove(s *machine) error {
 		if i < 0 {
 			return nil
 		}
-		return c.RemoveServer(ctx, list[i].ID)
+		return c.ForceRemoveServer(ctx, list[i].ID) // the releases of this test name images that no server has
 	})
 }
 
