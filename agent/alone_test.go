@@ -20,6 +20,7 @@ type slowObserver struct {
 	*stubEngine
 	found chan HealthStatus
 	delay time.Duration
+	disk  time.Duration // how long it takes to read the log
 }
 
 func (o *slowObserver) Watch(ctx context.Context, _ *api.Assignment, _ string, _ time.Time, report func(HealthStatus)) {
@@ -36,6 +37,11 @@ func (o *slowObserver) Watch(ctx context.Context, _ *api.Assignment, _ string, _
 func (o *slowObserver) Evidence(ctx context.Context, a *api.Assignment, last bool) Evidence {
 	sleep(ctx, o.delay)
 	return o.stubEngine.Evidence(ctx, a, last)
+}
+
+func (o *slowObserver) LastLines(a *api.Assignment) []string {
+	time.Sleep(o.disk) // virtual time
+	return o.stubEngine.LastLines(a)
 }
 
 func TestACopyThatFailsItsLivenessCheckRestartsInPlace(t *testing.T) {
@@ -74,7 +80,7 @@ func TestReportsWaitForNeitherEngineNorDisk(t *testing.T) {
 		"hung engine": {engine: time.Hour}, "frozen disk": {disk: time.Hour},
 	} {
 		l := &stubEngine{save: func(Local) { time.Sleep(c.disk) }} // virtual time
-		o := &slowObserver{stubEngine: l, delay: c.engine}
+		o := &slowObserver{stubEngine: l, delay: c.engine, disk: c.disk}
 		l.configure = func(s *supervisor) { s.observe, o.found = o, make(chan HealthStatus, 1) }
 		withSupervisorFrom(t, l, served(), func(s *supervisor, status func() api.ProcessStatus) {
 			o.found <- HealthStatus{Health: api.HealthUnhealthy, Probe: &api.ProbeResult{Error: "refused"}}
@@ -87,8 +93,12 @@ func TestReportsWaitForNeitherEngineNorDisk(t *testing.T) {
 			if st := status(); st.ExitCode != 3 || slices.Contains(l.did(), "remove") {
 				t.Errorf("%s, after an exit: %+v, did %q", name, st, l.did())
 			}
+			// A failed deployment quotes this report, so a slow engine must not cost it the output.
+			if lines := status().Lines.All(); c.disk == 0 && !slices.Equal(lines, []string{"words so far"}) {
+				t.Errorf("%s: the first report of the exit has the lines %q", name, lines)
+			}
 			time.Sleep(24 * time.Hour) // virtual time
-			if st := status(); st.Lines.IsZero() {
+			if !slices.Equal(status().Lines.All(), []string{"last words"}) {
 				t.Errorf("%s: the evidence never followed", name)
 			}
 		})

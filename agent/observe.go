@@ -127,7 +127,7 @@ func (w *processObserver) Evidence(ctx context.Context, a *api.Assignment, last 
 	if last && w.runtime.EndOutput(ctx, a.Process) == nil {
 		w.logs.WaitComplete(ctx, a.Process)
 	}
-	ev := Evidence{Lines: w.lastLines(a)}
+	ev := Evidence{Lines: w.LastLines(a)}
 	if err != nil {
 		return ev
 	}
@@ -138,8 +138,8 @@ func (w *processObserver) Evidence(ctx context.Context, a *api.Assignment, last 
 	return ev
 }
 
-// lastLines returns the end of a process's log, with the error message if a long stack trace follows it.
-func (w *processObserver) lastLines(a *api.Assignment) []string {
+// LastLines returns the end of a process's log, with the error message if a long stack trace follows it.
+func (w *processObserver) LastLines(a *api.Assignment) []string {
 	if a.Spec.Resource != "" { // the servers read what the rack's scripts print there, so nothing may be omitted
 		return w.logs.Tail(a.Process, evidenceLines)
 	}

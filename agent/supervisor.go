@@ -48,6 +48,8 @@ type observer interface {
 	// Evidence collects what explains a failure: listening sockets, last log lines, peak memory. last means that the
 	// process has ended: its output is then closed, and read to the end first.
 	Evidence(ctx context.Context, a *api.Assignment, last bool) Evidence
+	// LastLines returns the end of the log as it is now. Unlike Evidence, it does not wait for the engine.
+	LastLines(a *api.Assignment) []string
 	// Note writes a line of the platform's own into the log of the process.
 	Note(id api.ProcessID, text string)
 }

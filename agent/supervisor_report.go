@@ -12,7 +12,8 @@ import (
 // report. Evidence that takes longer follows in a second report.
 const (
 	checkEvidenceMax = 500 * time.Millisecond
-	exitEvidenceMax  = 3 * time.Second
+	exitEvidenceMax  = 2500 * time.Millisecond
+	lastLinesMax     = 500 * time.Millisecond
 )
 
 // notesMax limits the lines for the log of a process that wait for the disk.
@@ -47,17 +48,20 @@ func (f *loopState) publish(ctx context.Context, next Local) {
 	f.write()
 }
 
-// conclude explains the end of a process, saves it and reports it. If the engine or the disk holds that up, the bare
-// end is reported meanwhile.
+// conclude explains the end of a process, saves it and reports it. If the engine or the disk holds that up, the end
+// is reported meanwhile, with as much of the log as can be read.
 func (f *loopState) conclude(ctx context.Context, before api.State) {
 	f.surrenderLease()
 	if f.atFault != nil && mayBeNodeFault(f.want, f.local) && f.atFault(ctx) {
 		f.local.Status.NodeFault = true
 	}
-	bare := f.local.report()
+	early, ended := f.local.report(), exitedContainer(f.want, f.local)
 	sent := make(chan struct{})
 	late := time.AfterFunc(exitEvidenceMax, func() {
-		f.report(f.id, bare)
+		if lines := f.linesSoFar(ended); len(lines) > 0 {
+			early.Lines = api.TextsOf(lines)
+		}
+		f.report(f.id, early)
 		close(sent)
 	})
 	f.awaitWrite()
@@ -69,6 +73,18 @@ func (f *loopState) conclude(ctx context.Context, before api.State) {
 	}
 	f.reported = f.local.report()
 	f.report(f.id, f.reported)
+}
+
+// linesSoFar returns the end of a process's log without asking the engine. It returns nothing if the disk hangs.
+func (s *supervisor) linesSoFar(a *api.Assignment) []string {
+	found := make(chan []string, 1)
+	go func() { found <- s.observe.LastLines(a) }()
+	select {
+	case lines := <-found:
+		return lines
+	case <-time.After(lastLinesMax):
+		return nil
+	}
 }
 
 // mayBeNodeFault reports whether a process that has ended could not be started, or is a build that failed.

@@ -130,7 +130,8 @@ func (l *stubEngine) Watch(ctx context.Context, _ *api.Assignment, _ string, _ t
 func (l *stubEngine) Evidence(context.Context, *api.Assignment, bool) Evidence {
 	return Evidence{Lines: []string{"last words"}}
 }
-func (l *stubEngine) Note(api.ProcessID, string) {}
+func (l *stubEngine) LastLines(*api.Assignment) []string { return []string{"words so far"} }
+func (l *stubEngine) Note(api.ProcessID, string)         {}
 
 // withSupervisor runs a supervisor in virtual time. The test controls it through s. status returns the last reported
 // status.

@@ -336,9 +336,10 @@ func (o observer) Evidence(ctx context.Context, a *api.Assignment, last bool) ag
 	if last && o.m.engine.EndOutput(ctx, a.Process) == nil {
 		o.logs.WaitComplete(ctx, a.Process)
 	}
-	return agent.Evidence{Lines: o.logs.Tail(a.Process, 20), Sockets: []string{"tcp 0.0.0.0:9999"}}
+	return agent.Evidence{Lines: o.LastLines(a), Sockets: []string{"tcp 0.0.0.0:9999"}}
 }
-func (o observer) Note(id api.ProcessID, text string) { o.logs.WriteSystem(id, text) }
+func (o observer) LastLines(a *api.Assignment) []string { return o.logs.Tail(a.Process, 20) }
+func (o observer) Note(id api.ProcessID, text string)   { o.logs.WriteSystem(id, text) }
 
 // builder simulates builds. Its images run program, and every machine can pull them.
 type builder struct {
