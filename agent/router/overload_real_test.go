@@ -182,6 +182,13 @@ func TestRealServersUnderOverload(t *testing.T) {
 				if ok < shed/2 || shed < ok/2 || float64(late) > server.late*float64(ok+shed+late) {
 					t.Error("about half of the requests should be answered, and the others refused")
 				}
+				// Node accepts the connections of clients that left long ago only now, and works on their requests. The
+				// overload is over when the app answers on a new connection, which has to wait behind them.
+				began := time.Now()
+				if got := newCrowd(t, app, time.Minute).visit("/", nil); got != http.StatusOK {
+					t.Fatalf("the app itself answers with %d", got)
+				}
+				t.Logf("the app had a backlog of %.1f s", time.Since(began).Seconds())
 				after := newCrowd(t, addr, patience)
 				after.arrive(capacity/4, 5*time.Second)
 				if after.Wait(); len(after.statuses) != 1 || after.statuses[200] == 0 {
