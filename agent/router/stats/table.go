@@ -51,12 +51,15 @@ type table struct {
 	// branches has each prefix of each route, with the number of different segments that follow it.
 	branches   map[string]int
 	audiences  map[string]*audience // of each prefix in branches
-	candidates *[1024]candidate     // nil until a pattern has to wait
+	candidates *[256]ballot         // nil until a pattern has to wait
 	refused    bool                 // a recurring pattern found the table full
 	takes      int
 }
 
-// candidate holds a majority vote among the patterns that hash to it, in which patterns that occur once cancel out.
+// ballot finds the frequent patterns among those that hash to it (the Misra-Gries algorithm). Patterns that occur once
+// cancel out. It has several places, so that two frequent patterns do not cancel each other out.
+type ballot [4]candidate
+
 type candidate struct{ hash, hits uint32 }
 
 var seed = maphash.MakeSeed()
@@ -103,17 +106,23 @@ func isTopLevel(pattern string) bool { return strings.Count(pattern, "/") <= 1 }
 // vote records an occurrence of a pattern, and returns a lower bound of its recent occurrences.
 func (t *table) vote(pattern []byte) uint64 {
 	if t.candidates == nil {
-		t.candidates = new([1024]candidate)
+		t.candidates = new([256]ballot)
 	}
 	hash := maphash.Bytes(seed, pattern)
-	c := &t.candidates[(hash>>32)%uint64(len(t.candidates))]
-	if c.hits > 0 && c.hash != uint32(hash) {
-		c.hits--
+	b := &t.candidates[(hash>>32)%uint64(len(t.candidates))]
+	place := slices.IndexFunc(b[:], func(c candidate) bool { return c.hash == uint32(hash) })
+	if place < 0 {
+		place = slices.IndexFunc(b[:], func(c candidate) bool { return c.hits == 0 })
+	}
+	if place < 0 {
+		for i := range b {
+			b[i].hits--
+		}
 		return 0
 	}
-	c.hash = uint32(hash)
-	c.hits++
-	return uint64(c.hits)
+	b[place].hash = uint32(hash)
+	b[place].hits++
+	return uint64(b[place].hits)
 }
 
 // knownPrefix returns the longest proper prefix that a pattern shares with a route. It has at least the method.
@@ -210,7 +219,9 @@ func (t *table) halve() {
 	}
 	if t.candidates != nil {
 		for i := range t.candidates {
-			t.candidates[i].hits /= 2
+			for j := range t.candidates[i] {
+				t.candidates[i][j].hits /= 2
+			}
 		}
 	}
 }
