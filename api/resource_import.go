@@ -8,12 +8,15 @@ type ImportOptions struct {
 	Replace bool `json:"replace,omitempty"`
 }
 
+// BeforeImport is the Before of a backup that has the data to which an import was about to add.
+const BeforeImport BackupID = "import"
+
 // ResourceImport is the part of a restore that loads a dump which a client has uploaded.
 type ResourceImport struct {
 	// Replace is as in ImportOptions. Size is the size of the upload.
 	Replace bool  `json:"replace,omitzero" since:"14"`
 	Size    Bytes `json:"size,omitzero" since:"14"`
-	// Paused and Source are as in ResourceUpgrade. An import that replaces the data has no pause.
+	// Paused and Source are as in ResourceUpgrade. Only version 0.5 set them, for an import that added to a copy.
 	Paused time.Time `json:"paused,omitzero" since:"14"`
 	Source int32     `json:"source,omitzero" since:"14"`
 }

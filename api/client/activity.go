@@ -5,9 +5,11 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"slipway/api"
 	"slipway/internal/engines"
+	"slipway/internal/engines/engine"
 )
 
 // Activity returns what the process of a resource does now. To ask a standby, put its process into r. The caller must
@@ -76,7 +78,44 @@ func (c *Client) SwitchLosses(ctx context.Context, app api.AppName, r api.Resour
 	if r.Process == "" || len(r.Losses) == 0 {
 		return nil, nil
 	}
+	return c.listLosses(ctx, app, r, r.Losses)
+}
+
+// DataChange is a way in which a database gets other data files.
+type DataChange string
+
+// The changes that DataLosses knows.
+const (
+	RestoreToPoint  = DataChange(engine.ToPoint)
+	RestoreOfBackup = DataChange(engine.ToBackup)
+	ReplacingImport = DataChange(engine.ToImport)
+	MajorUpgrade    = DataChange(engine.ToVersion)
+)
+
+// lossesMax limits the wait for a database that is about to be replaced. It may be broken.
+const lossesMax = 10 * time.Second
+
+// DataLosses returns what a database would leave behind in a change, besides the data that this replaces, one sentence
+// each. A database that does not answer gets a sentence that says so, because the change may be its repair.
+func (c *Client) DataLosses(ctx context.Context, app api.AppName, name api.ResourceName, change DataChange) []string {
+	ctx, cancel := context.WithTimeout(ctx, lossesMax)
+	defer cancel()
+	r, err := c.Resource(ctx, app, name)
+	script := engines.Of(r.Type).Tools().LossesOf(engine.Change(change))
+	if err != nil || r.Process == "" || r.AWS != "" || script == "" { // the change itself reports what is wrong
+		return nil
+	}
+	losses, err := c.listLosses(ctx, app, r, []string{"sh", "-c", script})
+	if err != nil {
+		return []string{"the database does not answer, so it is not known which settings and replication slots are lost"}
+	}
+	return losses
+}
+
+func (c *Client) listLosses(
+	ctx context.Context, app api.AppName, r api.ResourceInfo, command []string,
+) ([]string, error) {
 	var said bytes.Buffer
-	err := c.converse(ctx, app, r, "list of losses", r.Losses, Streams{Out: &said})
+	err := c.converse(ctx, app, r, "list of losses", command, Streams{Out: &said})
 	return strings.FieldsFunc(said.String(), func(r rune) bool { return r == '\n' }), err
 }

@@ -23,8 +23,8 @@ func (c *Client) Import(ctx context.Context, app api.AppName, name api.ResourceN
 	return op.Err()
 }
 
-// BeginImport uploads a dump, and returns the operation that imports it. A database at AWS, or in a rack before version
-// 0.5, loads the dump in place instead. The operation is then done already, and has no ID.
+// BeginImport uploads a dump, and returns the operation that imports it. Without Replace, the dump is loaded into the
+// running database. The operation is then done already, and has no ID, except in a rack of version 0.5.
 func (c *Client) BeginImport(
 	ctx context.Context, app api.AppName, name api.ResourceName, options api.ImportOptions, dump io.Reader,
 ) (api.Operation, error) {
@@ -81,8 +81,10 @@ func (c *Client) uploadDump(
 		return pb.Unmarshal[api.Operation](answer.GetAnswer())
 	case ctx.Err() != nil:
 		return op, context.Cause(ctx)
-	case code == api.CodeUnavailable || code == api.CodeNotLeader:
+	case code != api.CodeUnavailable && code != api.CodeNotLeader:
+		return op, err
+	case options.Replace:
 		return op, fmt.Errorf("%w; to see whether the import has started, run: slipway operations --all -a %s", err, app)
 	}
-	return op, err
+	return op, fmt.Errorf("%w; the result of the import is not known, so check the data before you try again", err)
 }

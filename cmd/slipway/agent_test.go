@@ -100,9 +100,8 @@ func (a *fakeAgent) restore(ctx context.Context, v *state.View) {
 				ID: api.NewIDs(v.Index()).Process(), App: r.App, Service: r.Service, Kind: api.KindRun, Release: app.Release,
 				Run: &api.RunSpec{Restore: cmp.Or(r.Restore.Backup, api.NoBackup)},
 			}})
-		case r.Importing() && r.Restore.KeepsData() && !r.Isolated():
+		case r.Importing() && r.Archive == nil:
 			a.propose(ctx, state.NoteArchive{App: r.App, Volume: r.ID, Archive: api.Archive{Unsupported: "it is simulated"}})
-			a.propose(ctx, state.PauseDatabase{App: r.App, Volume: r.ID, Generation: r.Restore.Into.Number})
 		case !p.Live():
 			a.propose(ctx, state.EndRestore{App: r.App, Volume: r.ID, Generation: r.Restore.Into.Number})
 		case p.Observed.State == api.StateRunning && p.Desired == api.DesiredRun:
@@ -113,6 +112,11 @@ func (a *fakeAgent) restore(ctx context.Context, v *state.View) {
 
 // discardedDumps begins imports without keeping their dumps.
 type discardedDumps struct{ control.Backups }
+
+func (discardedDumps) Add(_ context.Context, _ *api.VolumeRecord, _ string, dump io.Reader) error {
+	_, err := io.Copy(io.Discard, dump)
+	return err
+}
 
 func (discardedDumps) Import(
 	_ context.Context, _ api.AppName, _ api.OperationID, dump io.Reader, begin func(api.Bytes) error,
@@ -462,6 +466,12 @@ func (s *fakeStream) command(words []string, open *pb.Open) int {
 func (s *fakeStream) database(script string) int {
 	if strings.HasSuffix(script, "other_databases") {
 		s.send(&pb.Frame{Kind: &pb.Frame_Stdout{Stdout: []byte("cable\nqueue\n")}})
+		return 0
+	}
+	if strings.HasPrefix(script, "change=import\n") {
+		s.send(&pb.Frame{Kind: &pb.Frame_Stdout{Stdout: []byte("the replication slot cdc is lost\n")}})
+	}
+	if strings.HasPrefix(script, "change=") {
 		return 0
 	}
 	if strings.Contains(script, "exec pg_dump") || strings.Contains(script, "backup_database") {

@@ -72,12 +72,11 @@ func waitForever(t *testing.T, args []string) error {
 
 // otherWaits are the files that wait without Await or Follow, and why they may.
 var otherWaits = map[string]string{
-	"jobs_output.go":      "it ends with the wait for its job",
-	"login_device.go":     "the login expires after ten minutes",
-	"open.go":             "it gives the browser a moment",
-	"resources_import.go": "after a failure, it gives the database a minute to restart",
-	"run_attach.go":       "it reconnects for a limited time",
-	"top.go":              "it refreshes until the user ends it",
+	"jobs_output.go":  "it ends with the wait for its job",
+	"login_device.go": "the login expires after ten minutes",
+	"open.go":         "it gives the browser a moment",
+	"run_attach.go":   "it reconnects for a limited time",
+	"top.go":          "it refreshes until the user ends it",
 }
 
 // TestNoCommandWaitsByItself finds sleeps and blocking calls of the client outside of Await and Follow.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -14,23 +15,21 @@ import (
 	"slipway/runtime/fake"
 )
 
-// importRows plays an import without transactions: it adds rows one by one, and fails at the row "bad".
-func (l *ledger) importRows(ctx context.Context, c *container, p *fake.Process, onlyCheck bool) int {
+// importRows plays an import in one transaction, which fails if the dump has the row "bad".
+func (l *ledger) importRows(ctx context.Context, c *container, p *fake.Process) int {
 	dump, _ := io.ReadAll(p.Stdin) // an error leaves it without its end
-	rows, whole := strings.CutSuffix(string(dump), dumpEnd)
+	text, whole := strings.CutSuffix(string(dump), dumpEnd)
+	rows := strings.Fields(text)
 	switch {
 	case !whole:
 		fmt.Fprintln(p.Stderr, "its end is missing")
 		return 1
-	case onlyCheck:
-		return 0
+	case awaitSignal(ctx, p, dumpTime), slices.Contains(rows, "bad"):
+		fmt.Fprintln(p.Stderr, "a row was refused")
+		return 1
 	}
-	for _, row := range strings.Fields(rows) {
+	for _, row := range rows {
 		l.with(func() { c.add(row) })
-		if row == "bad" || awaitSignal(ctx, p, dumpTime) {
-			fmt.Fprintln(p.Stderr, "a row was refused")
-			return 1
-		}
 	}
 	return 0
 }
@@ -45,11 +44,12 @@ func (s *ledgerApp) importedRow(n int) string { return fmt.Sprintf("imported-%d-
 // checkImports checks that the database has the row of each import that succeeded, and of no other.
 func (s *ledgerApp) checkImports() {
 	v := s.data("shop", true)
-	for n := len(s.begun) - 1; n >= 0 && !s.begun[n].replaces(&v); n-- {
-		if b := s.begun[n]; b.Kind == api.OpImport {
-			if has := s.lines(v)[s.importedRow(n)]; has != (b.Status == api.OperationDone) {
-				s.errorf("the import is %s, and the database has its row: %t", b.Status, has)
-			}
+	for n, b := range slices.Backward(s.begun) {
+		if has := s.lines(v)[s.importedRow(n)]; b.Kind == api.OpImport && has != (b.Status == api.OperationDone) {
+			s.errorf("the import is %s, and the database has its row: %t", b.Status, has)
+		}
+		if b.replaces(&v) {
+			return
 		}
 	}
 }
@@ -65,8 +65,7 @@ func (s *ledgerApp) importAsReleased(dump io.Reader) error {
 	return err
 }
 
-// TestImportsOfOldAndNewClients: an import is applied whole or not at all, and loses no write. A dump that is cut off
-// costs no downtime.
+// TestImportsOfOldAndNewClients: an import that adds loses no write, and costs neither downtime nor a second copy.
 func TestImportsOfOldAndNewClients(t *testing.T) {
 	withLedger(t, 1, func(s *ledgerApp) {
 		for name, load := range map[string]func(io.Reader) error{
@@ -76,23 +75,23 @@ func TestImportsOfOldAndNewClients(t *testing.T) {
 			for _, c := range []struct {
 				dump    io.Reader
 				failure string
-				pause   api.OperationKind
 			}{
-				{iotest.TimeoutReader(strings.NewReader(name + dumpEnd)), "timeout", ""},
-				{strings.NewReader(name), "its end is missing", ""},
-				{strings.NewReader(name + " bad" + dumpEnd), "its data is unchanged: a row was refused", api.OpImport},
-				{strings.NewReader(name + dumpEnd), "", api.OpImport},
+				{iotest.TimeoutReader(strings.NewReader(name + dumpEnd)), "timeout"},
+				{strings.NewReader(name), "its end is missing"},
+				{strings.NewReader(name + " bad" + dumpEnd), "a row was refused"},
+				{strings.NewReader(name + dumpEnd), ""},
 			} {
 				s.open(name+" client, "+c.failure, true)
+				generations := s.data("shop", true).Generations
 				err := load(c.dump)
 				if (err == nil) != (c.failure == "") || !strings.Contains(fmt.Sprint(err), c.failure) {
 					s.errorf("the result is %v", err)
 				}
 				s.finish()
-				if v := s.data("shop", true); s.lines(v)[name] != (err == nil) || err == nil && !v.Archive.Replaced.After(s.began) {
-					s.errorf("after %v, the database has the row: %t, and the archive %+v", err, s.lines(v)[name], v.Archive)
+				if v := s.data("shop", true); s.lines(v)[name] != (err == nil) || v.Generations != generations {
+					s.errorf("after %v, the database has the row: %t, and %d generations", err, s.lines(v)[name], v.Generations)
 				}
-				s.check(pauses[c.pause])
+				s.check(0)
 			}
 		}
 	})
@@ -127,16 +126,17 @@ func TestReplacingImportWaitsForAOneOff(t *testing.T) {
 	})
 }
 
-// An import or an upgrade would take the restore's place, which would count as done before its database had answered.
+// An upgrade would take the restore's place, which would count as done before its database had answered. An
+// import would be lost if the restore went back.
 func TestNothingBuildsOnRestoredDataBeforeTheyServe(t *testing.T) {
 	withLedger(t, 1, func(s *ledgerApp) {
 		s.open("restore", true, api.OpRestore)
 		restore, err := s.restore(true, false)
 		s.must(nil, err)
 		s.await("the switch", time.Minute, func() bool { return s.data("shop", true).Restore.Status == api.RestoreDone })
-		s.fails(api.CodeConflict, "slipway operations watch "+string(restore.ID))(nil, s.begin(api.OpImport, true))
+		s.fails(api.CodeConflict, "slipway operations watch "+string(restore.ID))(nil, s.Import(s.ctx, "shop", "usual", strings.NewReader("row"+dumpEnd)))
 		s.fails(api.CodeConflict, "usual")(nil, s.begin(api.OpUpgrade, true))
 		s.awaitDone(restore, nil)
-		s.awaitDone(s.beginImport(false, s.importedRow(0)))
+		s.must(nil, s.Import(s.ctx, "shop", "usual", strings.NewReader("row"+dumpEnd)))
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -252,7 +253,8 @@ func (s *ledgerApp) startOnData(b *begun, v api.VolumeStatus, whole bool) (err e
 			b.ID = state.RestoreID(&r)
 		}
 	case b.Kind == api.OpImport:
-		b.Operation, err = s.beginImport(false, s.importedRow(len(s.begun)))
+		rows := slices.Sorted(maps.Keys(s.lines(s.data("shop", true)))) // only an import that replaces is an operation
+		b.Operation, err = s.beginImport(true, strings.Join(append(rows, s.importedRow(len(s.begun))), " "))
 	case b.Kind == api.OpPassword:
 		r, err = s.ChangePassword(s.ctx, "shop", "usual", "")
 		b.ID = state.PasswordID(&r)

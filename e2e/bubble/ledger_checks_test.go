@@ -24,7 +24,7 @@ var pauses = map[api.OperationKind]time.Duration{
 	api.OpDeployment: 3 * time.Second, api.OpRestore: 3 * time.Second, api.OpRevert: 3 * time.Second,
 	api.OpMove: 3 * time.Second, api.OpPassword: 3 * time.Second, api.OpSwitch: 3 * time.Second,
 	api.OpUpgrade: 11 * time.Second, api.OpDrain: 6 * time.Second,
-	api.OpImport: 13 * time.Second, // as an upgrade, with a second load
+	api.OpImport: 3 * time.Second,
 }
 
 // check checks the app after a round, and removes what the round has made. extra is a pause that the test has caused.
@@ -73,7 +73,7 @@ func (s *ledgerApp) checkUsers(events []api.Event) {
 		files := e.Type == "restore.done" && !slices.ContainsFunc(events, // a database switches first, and is done later
 			func(other api.Event) bool { return other.Type == "restore.switched" && other.Object == e.Object })
 		takeData := []string{
-			"restore.switched", "volume.reverted", "move.paused", "upgrade.paused", "import.paused", "import.switched",
+			"restore.switched", "volume.reverted", "move.paused", "upgrade.paused", "import.switched",
 		}
 		if !files && !slices.Contains(takeData, e.Type) {
 			continue
@@ -92,8 +92,8 @@ func (s *ledgerApp) checkUsers(events []api.Event) {
 
 // replaces reports whether an operation has given a record older data.
 func (b *begun) replaces(v *api.VolumeStatus) bool {
-	return (b.Kind == api.OpRestore || b.Kind == api.OpRevert) && b.Status == api.OperationDone &&
-		slices.Contains(b.Volumes, v.ID)
+	return (b.Kind == api.OpRestore || b.Kind == api.OpRevert || b.Kind == api.OpImport) &&
+		b.Status == api.OperationDone && slices.Contains(b.Volumes, v.ID)
 }
 
 // excuses reports whether a write may be missing, because the user has asked for older data. That of a copy may until

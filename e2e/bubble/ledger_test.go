@@ -283,7 +283,7 @@ func (l *ledger) command(ctx context.Context, c *container, p *fake.Process) int
 	switch script {
 	case copies, counts:
 		return l.copyToAWS(ctx, c, p, script == copies)
-	case tools.Ready, tools.Extensions, tools.Available, tools.Obstacles:
+	case tools.Ready, tools.Extensions, tools.Available, tools.Obstacles, tools.Carry, tools.Adopt:
 	case tools.Backup:
 		var failsAfter time.Duration
 		l.with(func() { failsAfter = l.dumpFailsAfter })
@@ -306,8 +306,8 @@ func (l *ledger) command(ctx context.Context, c *container, p *fake.Process) int
 			return 1
 		}
 		l.with(func() { c.store("ledger", rows) })
-	case tools.CheckImport, tools.Import, tools.StagedImport(false), tools.StagedImport(true):
-		return l.importRows(ctx, c, p, script == tools.CheckImport)
+	case tools.Import, tools.ReplacingImport():
+		return l.importRows(ctx, c, p)
 	case tools.Logins:
 		logins, err := io.ReadAll(p.Stdin)
 		if err != nil || l.stopsDuringLogins(ctx, c, p) {

@@ -43,7 +43,7 @@ func TestMariaDBKeepsExactFloats(t *testing.T) {
 	start(t, "mariadb").judges(s.backup(), api.BackupProved, "")
 	other := start(t, "mariadb")
 	same("a restore", other.mustRestore(s.backup()))
-	other.must(other.tools.StagedImport(true), s.must(s.tools.Export, ""))
+	other.must(other.tools.ReplacingImport(), s.must(s.tools.Export, ""))
 	same("an export", other)
 	other.fails(other.tools.Import, "nonsense;", "the previous data has been put back")
 	same("a failed import", other)

@@ -23,17 +23,17 @@ func TestPostgresStagedImports(t *testing.T) {
 		"COPY public.notes FROM stdin;\nCREATE EXTENSION only_a_row;\n\\.\n" +
 		"CREATE POLICY own ON public.notes TO anon, authenticated USING (true);\nCREATE TABLE public.after ();")
 	s.must(s.tools.CheckImport, foreign)
-	s.fails(asClerk+s.tools.StagedImport(false), foreign, "already exists", "--replace")
-	s.must(asClerk+s.tools.StagedImport(true), foreign)
+	s.fails(asClerk+s.tools.Import, foreign, "already exists", "--replace")
+	s.must(asClerk+s.tools.ReplacingImport(), foreign)
 	s.answers("SELECT tablename, tableowner FROM pg_tables WHERE schemaname = 'public' ORDER BY 1; "+
 		"SELECT roles FROM pg_policies", "after|clerk\nnotes|clerk\n{anon,authenticated}")
 
 	exotic := dumpOf("CREATE EXTENSION IF NOT EXISTS pg_graphql WITH SCHEMA graphql;\n" +
 		"CREATE EXTENSION IF NOT EXISTS citext;\nCREATE EXTENSION IF NOT EXISTS \"my-vault\";")
-	for _, script := range []string{s.tools.CheckImport, s.tools.Import, s.tools.StagedImport(true)} {
+	for _, script := range []string{s.tools.CheckImport, s.tools.Import, s.tools.ReplacingImport()} {
 		s.fails(script, exotic, "lacks: my-vault, pg_graphql;")
 	}
-	s.fails(s.tools.StagedImport(true), dumpOf("CREATE TABLE a ();\n\\connect postgres"), "connects to another database")
+	s.fails(s.tools.ReplacingImport(), dumpOf("CREATE TABLE a ();\n\\connect postgres"), "connects to another database")
 }
 
 // TestMariaDBStagedImports: a replacing import drops what init scripts have created, and a dump that would break backups
@@ -42,22 +42,44 @@ func TestMariaDBStagedImports(t *testing.T) {
 	need.Time(t)
 	t.Parallel()
 	s := start(t, "mariadb")
-	load := func(replace bool, dump string) error {
+	load := func(dump string) error {
 		source := func(use func(io.Reader) error) error { return use(strings.NewReader(dump)) }
-		return backups.LoadImport("mariadb", replace, source, s.shell)
+		return backups.LoadImport("mariadb", source, s.shell)
 	}
 	s.sql("CREATE TABLE seeded (n int)")
 	const withGTIDs = "SET @@SESSION.SQL_LOG_BIN= 0;\nSET @@GLOBAL.GTID_PURGED=/*!80000 '+'*/ 'a:1-5,\nb:1';\n" +
 		"CREATE TABLE logged AS SELECT @@sql_log_bin + 0 AS n;\n"
-	if err := load(true, withGTIDs); err != nil {
+	if err := load(withGTIDs); err != nil {
 		t.Fatal(err)
 	}
 	s.answers("SHOW TABLES; SELECT n FROM logged", "logged\n1")
-	err := load(false, "CREATE VIEW broken AS SELECT n FROM logged; DROP TABLE logged;")
+	err := load("CREATE TABLE logged (n int); CREATE VIEW broken AS SELECT n FROM logged; DROP TABLE logged;")
 	if err == nil || !strings.Contains(err.Error(), "could not be backed up") ||
 		!strings.Contains(err.Error(), "drop the invalid view app.broken") {
 		t.Errorf("a view without its table: %v", err)
 	}
+}
+
+// TestMariaDBAddsWithoutReloading: reloading the previous data after a failure would drop what the app has written.
+func TestMariaDBAddsWithoutReloading(t *testing.T) {
+	need.Time(t)
+	t.Parallel()
+	s := start(t, "mariadb")
+	add := s.tools.AddingImport(`restore --at "it's now"`)
+	s.sql("CREATE TABLE logged (n int)")
+	for _, head := range []string{
+		"set sql_log_bin = 0;", "SET SESSION SQL_LOG_BIN=OFF;", "SET @@sql_log_bin=0;", "DELIMITER //\nDO 1//\nDELIMITER ;",
+		"SET @@SESSION.SQL_LOG_BIN= 0;",
+		"/*M!100101 SET @OLD_SQL_LOG_BIN=@@SQL_LOG_BIN, SQL_LOG_BIN=0 */;",
+		"mysqldump: [Warning] Using a password on the command line interface can be insecure.",
+	} {
+		s.must(add, head+"\nINSERT INTO logged VALUES (@@sql_log_bin);\n")
+	}
+	s.answers("SELECT sum(n) FROM logged", "7")
+	s.fails(add, "DELETE FROM logged;\nnonsense;", "at line 2", `run: restore --at "it's now"`)
+	s.answers("SELECT sum(n) FROM logged", "7")
+	s.fails(add, "CREATE TABLE half (n int);\nnonsense;", "has taken effect")
+	s.answers("SHOW TABLES", "half\nlogged")
 }
 
 // TestAnImportCommitsItsLastTransaction: the clients would roll it back and exit with 0.
@@ -66,8 +88,8 @@ func TestAnImportCommitsItsLastTransaction(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []string{"postgres", "mariadb"} {
 		s := start(t, kind)
-		for _, replace := range []bool{false, true} {
-			s.must(s.tools.StagedImport(replace), "CREATE TABLE a (n int);\nBEGIN;\nINSERT INTO a VALUES (1);\n")
+		for _, script := range []string{s.tools.AddingImport("undo"), s.tools.ReplacingImport()} {
+			s.must(script, "CREATE TABLE a (n int);\nBEGIN;\nINSERT INTO a VALUES (1);\n")
 			s.answers("SELECT count(*) FROM a", "1")
 		}
 	}
@@ -86,11 +108,11 @@ func TestPostgresDumpsAsPeopleSaveThem(t *testing.T) {
 	clean := dumpWith("--clean")
 	for _, dump := range []string{"\ufeff" + dumpWith(""), clean, dumpWith("--clean --if-exists"), dumpWith("-Ft")} {
 		s.sql("INSERT INTO a DEFAULT VALUES")
-		s.must(s.tools.StagedImport(true), dump)
+		s.must(s.tools.ReplacingImport(), dump)
 		s.answers("SELECT count(*) FROM v", "1")
 	}
 	s.sql("INSERT INTO a DEFAULT VALUES")
-	s.must(s.tools.StagedImport(false), clean)
+	s.must(s.tools.Import, clean)
 	s.answers("SELECT count(*) FROM v", "1")
 	for format, dump := range map[string]string{
 		"xz": "\xfd7zXZ\x00", "zip": "PK\x03\x04", "bzip2": "BZh9", "zstd": "\x28\xb5\x2f\xfd", "UTF-16": "\xff\xfe-\x00",

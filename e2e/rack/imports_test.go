@@ -1,7 +1,8 @@
 package rack
 
 import (
-	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,12 +16,13 @@ func (w *writers) imports(dump string, flags ...string) {
 	w.T.Log(w.In(dump).Must(append([]string{"resources", "import", "database", "-a", w.app}, flags...)...))
 }
 
-func (w *writers) failsToImport(dump, words string, flags ...string) {
+func (w *writers) failsToImport(dump, words string, flags ...string) string {
 	w.T.Helper()
 	said, code := w.In(dump).Slipway(append([]string{"resources", "import", "database", "-a", w.app}, flags...)...)
-	if code != 1 || !strings.Contains(said, words) || !strings.Contains(said, "its data is unchanged") {
+	if code != 1 || !strings.Contains(said, words) {
 		w.T.Fatalf("exit code %d, want a failure with %q\n%s", code, words, said)
 	}
+	return said
 }
 
 func (w *writers) hasAnswer(query, want string) {
@@ -47,47 +49,77 @@ func TestImportsUnderWrites(t *testing.T) {
 	}
 }
 
-// importsOutsideTheLog: a restore to the latest moment has a dump that turns off the binary log. A cancelled import
-// leaves no trace, although MariaDB cannot roll it back.
+// inPlace runs imports that add, and checks that no write has failed, and that the database has neither restarted nor
+// been copied.
+func (w *writers) inPlace(imports func()) {
+	w.T.Helper()
+	server, failed, generations := w.server(), len(w.logged("failed")), w.volume().Generations
+	imports()
+	w.writes()
+	if w.server() != server || len(w.logged("failed")) != failed || w.volume().Generations != generations {
+		w.T.Errorf("the server was %s and is %s, %d writes have failed, and the volume has %d more generations",
+			server, w.server(), len(w.logged("failed"))-failed, w.volume().Generations-generations)
+	}
+}
+
+// undo runs the command that a failed import has named.
+func (w *writers) undo(said string) {
+	w.T.Helper()
+	m := regexp.MustCompile(`run: slipway (resources restore .*?)(?: "(.*)")?\n`).FindStringSubmatch(said)
+	if m == nil {
+		w.T.Fatalf("the import names no way back:\n%s", said)
+	}
+	args := append(strings.Fields(m[1]), "--yes")
+	if m[2] != "" {
+		args = slices.Insert(args, len(args)-1, m[2])
+	}
+	w.Must(args...)
+}
+
+// importsOutsideTheLog: a restore to the latest moment has a dump that turns off the binary log. A failed import loses
+// no write, and can be undone with the archive or without it.
 func importsOutsideTheLog(w *writers) {
-	w.imports("set sql_log_bin = 0;\nCREATE TABLE customers (id int);\nINSERT INTO customers VALUES (1), (2), (3);\n")
-	w.lostNothing("10")
-
-	slow := w.CLI(w.T.Context(), "resources", "import", "database", "-a", w.app)
-	slow.Stdin = strings.NewReader("DROP TABLE customers; DO sleep(600);")
-	if err := slow.Start(); err != nil {
-		w.T.Fatal(err)
-	}
-	var last *api.Restore
-	w.Await("half of the import", 5*time.Minute, func() (string, bool) {
-		v := w.volume()
-		if last = v.Restore; !v.Isolated() {
-			return fmt.Sprint(last), false
-		}
-		out, _ := w.Slipway("exec", string(last.Process), "-a", w.app, "--", "sh", "-c",
-			`MYSQL_PWD=$MARIADB_ROOT_PASSWORD mariadb -uroot -e 'SHOW PROCESSLIST'`)
-		return out, strings.Contains(out, "User sleep")
+	const halfway = "DROP TABLE customers;\nnonsense;"
+	archived := withArchive{rack: w.rack, app: w.app}
+	w.Await("a base backup", 3*time.Minute, func() (string, bool) { return "", len(archived.archive().Windows) > 0 })
+	var said string
+	backups := len(w.backups(w.app))
+	w.inPlace(func() {
+		w.imports("set sql_log_bin = 0;\nCREATE TABLE customers (id int);\nINSERT INTO customers VALUES (1), (2), (3);\n")
+		w.failsToImport("INSERT INTO customers VALUES (4);\nINSERT INTO custmers VALUES (5);\n", "at line 2")
+		w.hasAnswer("SELECT count(*) FROM customers", "3")
+		said = w.failsToImport(halfway, "--at")
 	})
-	w.Must("operations", "cancel", string(last.Course.ID), "-a", w.app)
-	if slow.Wait() == nil {
-		w.T.Error("a cancelled import has succeeded")
+	if slices.ContainsFunc(w.backups(w.app)[:len(w.backups(w.app))-backups], func(b api.Backup) bool { return b.Before != "" }) {
+		w.T.Error("an import has made a backup, although the database has an archive")
 	}
 	w.lostNothing("10")
+	w.undo(said)
+	w.hasAnswer("SELECT count(*) FROM customers", "3")
 
-	w.ask("INSERT INTO customers VALUES (4)")
-	w.Must("resources", "restore", "database", "--latest", "--yes", "-a", w.app)
-	w.hasAnswer("SELECT count(*) FROM customers", "4")
+	w.mustDeployText(w.app, strings.Replace(w.text(w.old), "cpu: 20,", "cpu: 20, history: 0,", 1))
+	w.refuses("does not receive the later commits", "resources", "restore", "database", "--latest", "--yes")
+	w.undo(w.failsToImport(halfway, "slipway resources restore database -a "+w.app+" K"))
+	w.hasAnswer("SELECT count(*) FROM customers", "3")
 }
 
 // importsAfterAMigration: an export fits only with --replace, because the hook has created its table.
 func importsAfterAMigration(w *writers) {
 	dump := w.Must("resources", "export", "database", "-a", w.app)
-	w.failsToImport(dump, "--replace")
-	w.imports("CREATE TABLE later AS SELECT 7 n;")
+	w.inPlace(func() {
+		w.failsToImport(dump, "--replace")
+		w.imports("CREATE TABLE later AS SELECT 7 n;")
+	})
 	w.hasAnswer("SELECT n FROM later", "7")
 	w.lostNothing("15")
 	w.imports(dump, "--replace")
-	w.Must("resources", "restore", "database", "--latest", "--yes", "-a", w.app)
+	w.ask("ALTER SYSTEM SET work_mem = '9MB'")
+	w.ask("SELECT pg_create_physical_replication_slot('cdc')")
+	if said := w.Must("resources", "restore", "database", "--latest", "--yes", "-a", w.app); !strings.Contains(said,
+		"the replication slot cdc is lost") {
+		w.T.Errorf("the restore says:\n%s", said)
+	}
+	w.hasAnswer("SHOW work_mem", "9MB")
 	w.hasAnswer("SELECT to_regclass('later') IS NULL, count(*) > 0 FROM written", "t|t")
 }
 
@@ -95,8 +127,10 @@ func importsAfterAMigration(w *writers) {
 func importsKeys(w *writers) {
 	dump := w.Must("resources", "export", "database", "-a", w.app)
 	w.ask("MSET created 2 later 3")
-	w.failsToImport(dump[:len(dump)/2], "cut off or damaged")
-	w.imports(dump)
+	w.inPlace(func() {
+		w.failsToImport(dump[:len(dump)/2], "cut off or damaged")
+		w.imports(dump)
+	})
 	w.hasAnswer("MGET created later", "1\n3")
 	w.imports(dump, "--replace")
 	w.hasAnswer("MGET created later", "1")

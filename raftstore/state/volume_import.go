@@ -8,8 +8,8 @@ import (
 )
 
 // BeginImport adds a generation to the volume of a database, to be filled from a dump that the leader has received. It
-// continues with FillVolume and EndRestore, and with PauseDatabase between them unless it replaces the data. Suffix is
-// as in GiveUpVolume.
+// continues with FillVolume and EndRestore. Suffix is as in GiveUpVolume. Only logs of version 0.5 have it without
+// Replace, followed by PauseDatabase.
 type BeginImport struct {
 	Key     api.ServiceKey
 	Replace bool

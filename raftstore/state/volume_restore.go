@@ -31,7 +31,7 @@ type (
 		Generation int32
 		Failure    string
 		Reason     api.Reason `json:",omitzero" since:"13"`
-		// Notes say what an upgrade has left out.
+		// Notes say what the new generation lacks.
 		Notes string `json:",omitempty"`
 	}
 )
@@ -142,6 +142,9 @@ func (cmd EndRestore) apply(c *change) *api.Error {
 	case r.Restore.KeepsData():
 		c.useCopy(&r, cmd.Notes)
 	default:
+		if c.Format() >= FormatV06 {
+			r.Restore.Message = cmd.Notes
+		}
 		c.useFilled(&r)
 	}
 	return nil

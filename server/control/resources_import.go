@@ -1,6 +1,7 @@
 package control
 
 import (
+	"context"
 	"errors"
 	"io"
 	"slices"
@@ -26,14 +27,14 @@ func (s *Server) importSession(stream sessionStream, open *pb.Open) error {
 	if err != nil {
 		return err
 	}
-	op, err := s.beginImport(stream, record, options)
+	op, err := s.importDump(stream, record, options)
 	if err != nil {
 		return err
 	}
 	return stream.Send(&pb.Frame{Kind: &pb.Frame_Answer{Answer: pb.Marshal(op)}})
 }
 
-// importTarget returns the record of a database that can be imported into by an operation.
+// importTarget returns the record of a database that the rack can import a dump into.
 func importTarget(v *state.View, k api.ServiceKey) (*api.VolumeRecord, error) {
 	if v.Format() < state.FormatV05 {
 		return nil, api.Errorf(api.CodeConflict, "finish the rack's upgrade first: slipway rack upgrade").
@@ -48,8 +49,9 @@ func importTarget(v *state.View, k api.ServiceKey) (*api.VolumeRecord, error) {
 		k.Service.Resource(), k.App)
 }
 
-// beginImport starts an import when the whole input of a session has arrived.
-func (s *Server) beginImport(
+// importDump receives the whole input of a session. It loads a dump that adds at once, and returns an operation that is
+// done and has no ID. For a dump that replaces the data, it starts an operation.
+func (s *Server) importDump(
 	stream sessionStream, record *api.VolumeRecord, options api.ImportOptions,
 ) (op api.Operation, err error) {
 	if err := s.cfg.Store.View().NoImport(record, options.Replace); err != nil { // before a long upload
@@ -58,11 +60,23 @@ func (s *Server) beginImport(
 	if err := stream.Send(&pb.Frame{Kind: &pb.Frame_Ready{Ready: true}}); err != nil {
 		return op, err
 	}
-	ctx := stream.Context()
+	ctx, dump := stream.Context(), &sessionInput{stream: stream}
+	if options.Replace {
+		return s.beginReplacing(ctx, record, dump)
+	}
 	req := s.request(ctx, "")
-	cmd := state.BeginImport{Key: record.Key(), Replace: options.Replace, Suffix: req.ids.Suffix()}
+	s.noteSession(ctx, s.cfg.Store.View(),
+		state.NoteSession{App: record.App, Object: record.Name(), What: "import into " + record.Name()}, true)
+	op = api.Operation{Kind: api.OpImport, App: record.App, Object: record.Name(), Status: api.OperationDone}
+	return op, s.cfg.Backups.Add(ctx, record, req.actor, dump)
+}
+
+// beginReplacing starts the operation that replaces the data of a database, when the whole dump has arrived.
+func (s *Server) beginReplacing(ctx context.Context, record *api.VolumeRecord, dump io.Reader) (api.Operation, error) {
+	req := s.request(ctx, "")
+	cmd := state.BeginImport{Key: record.Key(), Replace: true, Suffix: req.ids.Suffix()}
 	id := api.OperationOf(cmd.Suffix)
-	err = s.cfg.Backups.Import(ctx, record.App, id, &sessionInput{stream: stream}, func(size api.Bytes) error {
+	err := s.cfg.Backups.Import(ctx, record.App, id, dump, func(size api.Bytes) error {
 		if _, same := s.cfg.Store.View().Volume(record.App, record.ID); !same {
 			return api.Errorf(api.CodeConflict, "%s of app %s was deleted or renamed during the upload; nothing was imported",
 				record.Name(), record.App)
@@ -72,7 +86,7 @@ func (s *Server) beginImport(
 		return err
 	})
 	if err != nil {
-		return op, err
+		return api.Operation{}, err
 	}
 	return s.findOperation(ctx, s.cfg.Store.View(), record.App, id)
 }
@@ -90,23 +104,9 @@ func importedByCommand(v *state.View, p *api.Process, open *pb.Open) *api.Volume
 	return record
 }
 
-// importAndWait runs an import in place of that command, and ends the session with its result.
-func (s *Server) importAndWait(stream sessionStream, record *api.VolumeRecord) error {
-	ctx := stream.Context()
-	op, err := s.beginImport(stream, record, api.ImportOptions{})
-	if err != nil {
-		return err
-	}
-	id := op.ID
-	err = s.follow(ctx, s.cfg.Store.View(), func(v *state.View) (more bool, err error) {
-		op, err = s.findOperation(ctx, v, record.App, id)
-		return !op.Status.Ended(), err
-	})
-	if err != nil {
-		return api.Errorf(api.CodeUnavailable, "the result of the import is not known: %w; see: slipway operations watch %s",
-			err, id)
-	}
-	if err := op.Err(); err != nil {
+// importForCommand runs an import in place of that command, and ends the session with its result.
+func (s *Server) importForCommand(stream sessionStream, record *api.VolumeRecord) error {
+	if _, err := s.importDump(stream, record, api.ImportOptions{}); err != nil {
 		return err
 	}
 	return stream.Send(exitFrame(0))

@@ -223,7 +223,9 @@ func (s CLI) listBackups(ctx context.Context) error {
 // backupNotes returns what else there is to know about a backup.
 func backupNotes(b *api.Backup) string {
 	notes := []string{b.Message, b.StoreProblem}
-	if b.Before != "" {
+	if b.Before == api.BeforeImport {
+		notes = append(notes, "made before an import")
+	} else if b.Before != "" {
 		notes = append(notes, "made before the restore of "+string(b.Before))
 	}
 	if !b.Expires.IsZero() {

@@ -44,9 +44,6 @@ func (s CLI) copyResourceCommand() *cobra.Command {
 			began := s.Now()
 			if err := s.Step("Copying "+args[0]+" to "+args[1], func() (string, error) {
 				done.Bytes, err = s.copyResource(ctx, rack, app, done.From, done.To)
-				if err != nil {
-					s.awaitReopened(ctx, rack, app, done.To)
-				}
 				done.Took = s.Now().Sub(began)
 				if done.Bytes == 0 {
 					return shell.FormatDuration(done.Took), err

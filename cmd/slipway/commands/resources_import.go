@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -17,17 +16,18 @@ import (
 )
 
 const importHelp = "Import a dump into a database. The dump can be plain or gzipped SQL or, for\n" +
-	"Postgres, the output of `pg_dump -Fc`. The rack loads the dump into a second\n" +
-	"database, and switches over only if that succeeds. The previous data is kept\n" +
-	"for a day, so you can undo the import with `slipway volumes revert`.\n\n" +
-	"By default, the dump is added to the current data, and the database accepts no\n" +
-	"connections while that data is copied and the dump is loaded. With --replace,\n" +
-	"the import starts from an empty server, and the only downtime is a restart. Use\n" +
-	"--replace if your migrations have already created the tables.\n\n" +
+	"Postgres, the output of `pg_dump -Fc`.\n\n" +
+	"By default, the dump is loaded into the running database, with no downtime. If\n" +
+	"that fails, Postgres rolls everything back. MySQL and MariaDB cannot roll back\n" +
+	"schema changes, so the error names the command that restores the previous data.\n\n" +
+	"With --replace, the rack loads the dump into a second, empty database, and\n" +
+	"switches over if that succeeds. The only downtime is a restart, and you have a\n" +
+	"day to undo the import with `slipway volumes revert`. Use --replace if your\n" +
+	"migrations have already created the tables.\n\n" +
 	"For Redis and Valkey, pass an RDB file. Its keys replace existing keys with the\n" +
 	"same names. For MongoDB, pass the output of `mongodump --archive` for one\n" +
 	"database. Its collections replace existing collections with the same names.\n\n" +
-	"A database on AWS loads the dump in place, and does not support --replace."
+	"A database on AWS does not support --replace."
 
 func (s CLI) importResourceCommand() *cobra.Command {
 	file, options := "", api.ImportOptions{}
@@ -62,8 +62,17 @@ func (s CLI) importResourceCommand() *cobra.Command {
 		case options.Replace:
 			return s.appLoses("loses all current data in %s, including other databases and roles.")(ctx, args)
 		}
-		return s.appLoses("loses what the dump replaces in %s. A database in the rack is down meanwhile.")(ctx, args)
+		return s.appLoses("loses what the dump replaces in %s.")(ctx, args)
 	})
+	ask := c.RunE
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		if options.Replace {
+			if rack, app, err := s.Open(cmd.Context()); err == nil { // otherwise the import reports the error
+				s.warnOfDataLosses(cmd.Context(), rack, app, api.ResourceName(args[0]), client.ReplacingImport)
+			}
+		}
+		return ask(cmd, args)
+	}
 	return c
 }
 
@@ -78,15 +87,11 @@ func (s CLI) importDump(
 		if _, err := dump.Peek(1); errors.Is(err, io.EOF) {
 			return "", api.Errorf(api.CodeInvalid, "the dump is empty")
 		}
-		line.Show("sending the dump")
+		line.Show("sending and loading the dump")
 		if op, err = rack.BeginImport(ctx, app, name, options, dump); err != nil || op.ID == "" {
 			return "", err
 		}
 		now, err = s.awaitData(ctx, rack, &op, line)
-		if op.Err() != nil && !options.Replace {
-			line.Show("the import has failed; waiting for the database")
-			s.awaitReopened(ctx, rack, app, name)
-		}
 		return "", err
 	})
 	if err != nil || op.ID == "" {
@@ -98,17 +103,4 @@ func (s CLI) importDump(
 	s.sayKept(&now, string(name))
 	s.adviseRackBackup()
 	return nil
-}
-
-// reopenMax is how long a failed import waits for its database to restart.
-const reopenMax = time.Minute
-
-// awaitReopened waits while a database restarts after a failed import, so that the next command can use it.
-func (s CLI) awaitReopened(ctx context.Context, rack *client.Client, app api.AppName, name api.ResourceName) {
-	ctx, cancel := context.WithTimeout(ctx, reopenMax)
-	defer cancel()
-	_ = client.Wait{Every: operationEvery}.Until(ctx, func() (bool, error) { // the import's error matters more
-		r, err := rack.Resource(ctx, app, name)
-		return err != nil || r.Status != "starting", err
-	})
 }

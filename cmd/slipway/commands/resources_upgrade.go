@@ -44,6 +44,7 @@ func (s CLI) upgradeResourceCommand() *cobra.Command {
 				if !named || image != "" && image == r.Image || strings.HasSuffix(r.Image, ":"+version) {
 					return s.patchResource(ctx, rack, app, r, patchOptions{yes: yes, named: named})
 				}
+				s.warnOfDataLosses(ctx, rack, app, r.Name, client.MajorUpgrade)
 				if !yes {
 					if err := s.Confirm(ctx, fmt.Sprintf("Upgrade %s of %s to %s? It is down while its data is copied.", r.Name,
 						app, cmp.Or(image, "version "+version))); err != nil {

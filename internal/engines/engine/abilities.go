@@ -70,6 +70,10 @@ type Dump struct {
 	Load   Load
 	// OneDatabase means that Tools.Export has only the app's database. Tools.Others names the rest.
 	OneDatabase bool
+	// InTransaction means that Tools.Import changes nothing if it is stopped.
+	InTransaction bool
+	// StopsHalfway means that a bad dump can fail after a part of it has taken effect; see Tools.AddingImport.
+	StopsHalfway bool
 }
 
 // Format is the format of a dump. It decides how a proof compares the contents.

@@ -1,5 +1,7 @@
 package engine
 
+import "strings"
+
 // Tools are shell commands that run in the process of a resource, with its variables. The type's Abilities say which
 // of them exist.
 //
@@ -42,8 +44,12 @@ type Tools struct {
 	Activity, End string
 	// Memory writes the server's use of memory, in the format of Redis's INFO.
 	Memory string
-	// Losses writes what a switch to a standby would lose, one sentence in each line.
+	// Losses writes what a switch to a standby would lose, one sentence in each line. See LossesOf for other changes.
 	Losses string
+	// Carry writes what a server has that neither its backups nor its log restore, such as its current settings. Adopt
+	// reads that in the process that fills a new generation, and writes a sentence for each thing that is still off. Its
+	// input is empty if the server could not be asked.
+	Carry, Adopt string
 	// Base is Backup with the position of its snapshot in the binary log. Replay follows Rehearse: it reads the events
 	// after that position, as one file of such a log, and applies them.
 	Base, Replay string
@@ -73,13 +79,37 @@ type Tools struct {
 // refused it. After any other failure, such as a full disk or a server that was killed, the dump may be good.
 const ExitRefused = 65
 
-// StagedImport returns Import for a server that is thrown away after a failure, so the script need not undo anything.
-// With replace, the script first drops what init scripts have put into the app's database.
-func (t Tools) StagedImport(replace bool) string {
-	if replace {
-		return "disposable=yes from_empty=yes\n" + t.Import
+// Change is a way in which a database gets other data files.
+type Change string
+
+// The changes that leave something behind, besides a switch to a standby.
+const (
+	ToPoint   Change = "point"   // a restore to a point in time
+	ToBackup  Change = "backup"  // a restore of a dump
+	ToImport  Change = "import"  // an import that replaces the data
+	ToVersion Change = "version" // an upgrade that copies the data
+)
+
+// LossesOf returns Losses for a change; "" if the type loses nothing but its data.
+func (t Tools) LossesOf(c Change) string {
+	if t.Losses == "" {
+		return ""
 	}
-	return "disposable=yes\n" + t.Import
+	return "change=" + string(c) + "\n" + t.Losses
+}
+
+// ReplacingImport returns Import for a new server that is thrown away after a failure, so the script need not undo
+// anything. It first drops what init scripts have put into the app's database.
+func (t Tools) ReplacingImport() string { return "disposable=yes from_empty=yes\n" + t.Import }
+
+// AddingImport returns Import for a server that has other clients. If the type has Dump.StopsHalfway, undo is the
+// command with which a user can go back. The script names it after a failure, instead of reloading the previous data
+// over what the app has written meanwhile.
+func (t Tools) AddingImport(undo string) string {
+	if undo == "" {
+		return t.Import
+	}
+	return "way_back='" + strings.ReplaceAll(undo, "'", `'\''`) + "'\n" + t.Import
 }
 
 // Between returns two commands for the container of a database, which also reach one of the same type elsewhere. Copy

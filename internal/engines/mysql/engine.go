@@ -62,8 +62,10 @@ func (f flavour) describe(title, version string) *engine.Engine {
 func (f flavour) abilities() engine.Abilities {
 	yes := engine.Yes()
 	return engine.Abilities{
-		Console:     yes,
-		Dump:        engine.Dump{Ability: yes, Format: engine.MySQLSQL, Load: engine.ByScript, OneDatabase: true},
+		Console: yes,
+		Dump: engine.Dump{
+			Ability: yes, Format: engine.MySQLSQL, Load: engine.ByScript, OneDatabase: true, StopsHalfway: true,
+		},
 		Prove:       yes,
 		Archive:     engine.Archive{Ability: yes, Log: engine.BinaryLog},
 		Standbys:    engine.No(engine.NoStandbys),

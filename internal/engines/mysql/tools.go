@@ -47,6 +47,10 @@ func (f flavour) tools() engine.Tools {
 		Schema:    "no_rows=--no-data\n" + dump + "backup",
 		Obstacles: head + script("mysql_obstacles.sh"),
 
+		Losses: head + script("mysql_losses.sh"),
+		Carry:  head + script("mysql_events.sh") + "enabled_events",
+		Adopt:  head + script("mysql_events.sh") + "enable_events",
+
 		Connections: login + script("mysql_connections.sh"),
 		Activity:    head + script("mysql_activity.sh"),
 		End:         head + script("session.sh", "mysql_end.sh"),

@@ -60,8 +60,10 @@ func PostGIS() *engine.Engine {
 func abilities() engine.Abilities {
 	yes := engine.Yes()
 	return engine.Abilities{
-		Console:     yes,
-		Dump:        engine.Dump{Ability: yes, Format: engine.PostgresSQL, Load: engine.ByScript, OneDatabase: true},
+		Console: yes,
+		Dump: engine.Dump{
+			Ability: yes, Format: engine.PostgresSQL, Load: engine.ByScript, OneDatabase: true, InTransaction: true,
+		},
 		Prove:       yes,
 		Archive:     engine.Archive{Ability: yes, Log: engine.WAL},
 		Standbys:    yes,

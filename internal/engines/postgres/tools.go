@@ -21,7 +21,7 @@ func tools() engine.Tools {
 	rehearse := ready + load + "replace"
 	enter := login + script("postgres_enter.sh")
 	head := enter + alternate + script("common.sh", "postgres.sh")
-	backup := head + script("postgres_backup.sh")
+	backup := head + script("postgres_settings.sh", "postgres_backup.sh")
 	count := login + script("postgres_count.sh")
 	upgrade := head + script("postgres_upgrade.sh")
 	return engine.Tools{
@@ -49,6 +49,9 @@ func tools() engine.Tools {
 		Activity:    head + script("postgres_activity.sh"),
 		End:         head + script("session.sh", "postgres_end.sh"),
 		Locks:       login + script("postgres_locks.sh"),
-		Losses:      head + script("postgres_losses.sh"),
+
+		Losses: head + script("postgres_settings.sh", "postgres_losses.sh"),
+		Carry:  head + script("postgres_settings.sh", "postgres_carry.sh"),
+		Adopt:  script("postgres_adopt.sh"),
 	}
 }

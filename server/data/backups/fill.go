@@ -57,7 +57,10 @@ func (r *Runner) runRestore(ctx context.Context, record *api.VolumeRecord) error
 			end.Reason = api.ReasonInterrupted
 		}
 	default:
-		err = panics.Catch(ctx, func() error { return r.fill(ctx, record) })
+		err = panics.Catch(ctx, func() (err error) {
+			end.Notes, err = r.fill(ctx, record)
+			return err
+		})
 	}
 	if err = cmp.Or(err, r.keepsNewest(record)); err != nil {
 		end.Failure = err.Error()
@@ -80,8 +83,8 @@ func (r *Runner) keepsNewest(begun *api.VolumeRecord) error {
 }
 
 // fill starts a database on the new generation, loads the backup into it, and shuts it down. No name leads to that
-// database, so the app cannot reach it.
-func (r *Runner) fill(ctx context.Context, record *api.VolumeRecord) error {
+// database, so the app cannot reach it. It returns the notes of carryOver.
+func (r *Runner) fill(ctx context.Context, record *api.VolumeRecord) (notes string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, restoreMax)
 	defer cancel()
 	if record.Restore.Point != nil {
@@ -89,13 +92,13 @@ func (r *Runner) fill(ctx context.Context, record *api.VolumeRecord) error {
 	}
 	b := backupOf(r.cfg.Store.View(), record)
 	if b == nil {
-		return api.NotFound("backup", string(record.Restore.Backup), nil)
+		return "", api.NotFound("backup", string(record.Restore.Backup), nil)
 	}
 	h, err := r.filler(record, b)
 	if err != nil {
-		return err
+		return "", err
 	}
-	return r.fillWith(ctx, h, func(ctx context.Context, p *api.Process) error {
+	err = r.fillWith(ctx, h, func(ctx context.Context, p *api.Process) error {
 		err := r.prepare(ctx, record, p)
 		if err == nil {
 			err = r.replace(ctx, b, p)
@@ -103,8 +106,10 @@ func (r *Runner) fill(ctx context.Context, record *api.VolumeRecord) error {
 		if err != nil {
 			return fmt.Errorf("load backup %s: %w", b.ID, err)
 		}
-		return nil
+		notes, err = r.carryOver(ctx, record, p)
+		return err
 	})
+	return notes, err
 }
 
 // fillWith starts the helper that fills a volume, calls load, and shuts the helper down. One that was killed may not

@@ -43,17 +43,21 @@ func archiveCommand(record *api.VolumeRecord) []string {
 }
 
 // fillFromArchive is fill for a restore to a point.
-func (r *Runner) fillFromArchive(ctx context.Context, record *api.VolumeRecord) error {
+func (r *Runner) fillFromArchive(ctx context.Context, record *api.VolumeRecord) (notes string, err error) {
 	point := *record.Restore.Point
 	p, spec, err := r.newHelper(record.Key(), archiveCommand(record))
 	if err != nil {
-		return err
+		return "", err
 	}
 	p.Ask = fillingAsk(r.cfg.Store.View(), record.Key(), spec, point.Disk)
 	p.Cause, p.Run.Restore = "restores "+record.Restore.Source(), point.Base
-	return r.fillForArchive(ctx, record, fills(record, p), func(ctx context.Context, p *api.Process) error {
-		return r.cfg.Archives.Load(ctx, point, p)
+	err = r.fillForArchive(ctx, record, fills(record, p), func(ctx context.Context, p *api.Process) (err error) {
+		if err = r.cfg.Archives.Load(ctx, point, p); err == nil {
+			notes, err = r.carryOver(ctx, record, p)
+		}
+		return err
 	})
+	return notes, err
 }
 
 // Trial is fillFromArchive on a temporary volume, for the proof of a base backup that needs some disk space.

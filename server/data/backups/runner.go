@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -64,6 +65,7 @@ type Runner struct {
 	helpers helper.Leader
 	turns   term.Turns
 	uploads uploads
+	adding  sync.Map // has the api.VolumeID of each database that Add is loading a dump into
 	denied  atomic.Pointer[denial]
 }
 

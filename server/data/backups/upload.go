@@ -58,8 +58,8 @@ func (all *uploads) take(id api.OperationID) *upload {
 // handoverMax is how long a dump waits for the loop, which does not come if this server has stopped leading.
 const handoverMax = time.Minute
 
-// Import stores a whole dump, and then calls begin, which must start the import with this ID. It returns when the
-// import no longer depends on the caller.
+// Import stores a whole dump, and then calls begin, which must start a replacing import with this ID. It returns
+// when the import no longer depends on the caller.
 func (r *Runner) Import(
 	ctx context.Context, app api.AppName, id api.OperationID, dump io.Reader, begin func(size api.Bytes) error,
 ) error {

@@ -20,16 +20,10 @@ func importing(v *state.View, op api.Operation, r *api.VolumeRecord) api.Operati
 	switch last := r.Restore; {
 	case last.Filled:
 		op.Step, op.Doing, blocker = 3, "switching to the imported data", v.NoSwitch(r)
-	case r.Isolated():
-		op.Step, op.Doing = 3, "copying the data and adding the dump; the database accepts no connections"
-	case state.CourseOf(r).Ready:
-		op.Step, op.Doing, blocker = 2, "stopping the database", v.NoPause(r)
 	case last.Into.Node == "":
 		op.Step, op.Doing, blocker = 1, "starting a second database", noRoom(v, r)
-	case last.Import.Replace:
-		op.Step, op.Doing = 2, "loading the dump"
 	default:
-		op.Step, op.Doing = 1, "checking the dump"
+		op.Step, op.Doing = 2, "loading the dump"
 	}
 	op.Steps = dataSteps
 	return going(op, blocker)

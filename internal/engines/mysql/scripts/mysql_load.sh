@@ -5,7 +5,7 @@ load() {
 	into=$1
 	shift
 	said=$({ "$@" && printf '\n;\nDELIMITER ;\nCOMMIT;\nSELECT "slipway: loaded";\n' | tr '"' "'"; } |
-		{ ask_once --comments "$into" 2>&1; echo "$?"; } | tail -n 8 | cut -c 1-400)
+		{ ask_once --comments ${first:+"--init-command=$first"} "$into" 2>&1; echo "$?"; } | tail -n 8 | cut -c 1-400)
 	case $said in *'slipway: loaded
 0') return 0 ;; esac
 	said=$(printf '%s\n' "$said" | sed -n '/^ERROR/,$p' | sed '$d')
@@ -27,10 +27,12 @@ me=$(replacement "$(quoted "$user")@\`%\`")
 
 # adapt writes the commands of sed that make a dump of another server fit this one. What belongs to an unknown account
 # goes to the user of the resource. Elsewhere everything does: that user may create nothing for others. A dump of a
-# server with GTIDs would turn off the binary log, and set that server's history.
+# server with GTIDs would turn off the binary log, and set that server's history. The exports of Convox include the
+# warnings of mysqldump.
 adapt() {
-	printf '%s\n' 's/^SET @@SESSION.SQL_LOG_BIN *=[^;]*;//' 's/^SET @@GLOBAL.GTID_PURGED=[^;]*;//' \
-		'/^SET @@GLOBAL.GTID_PURGED=/,/;/s/.*//'
+	printf '%s\n' 's/^SET @@GLOBAL.GTID_PURGED=[^;]*;//' '/^SET @@GLOBAL.GTID_PURGED=/,/;/s/.*//' \
+		'/^[[:space:]]*\(\/\*M\{0,1\}![0-9]* \)\{0,1\}[Ss][Ee][Tt] /s/\(@@[A-Za-z]*\.\)*@*\(session  *\)*\(local  *\)*sql_log_bin *=/@slipway_log_bin =/gI' \
+		's/^mysqldump: \[Warning\] Using a password .*//' 's/^mysqldump: Error: .* when trying to dump tablespaces$//'
 	to=
 	if test -z "$RESOURCE_HOST"; then
 		known=$(ask -e "SELECT CONCAT('\`', user, '\`@\`', host, '\`') FROM mysql.user") || return 1
@@ -89,10 +91,10 @@ put_server() {
 }
 
 # Neither server can roll back changes of the schema. So for a live server, keep dumps the databases, and back reloads
-# them after a failure. The rack's own restores and imports use a disposable server, which needs neither.
+# them after a failure. The rack's own restores use a disposable server, and its imports have a $way_back.
 keep() {
 	databases >"$work/had" || exit 1
-	test -z "${disposable-}" || return 0
+	test -z "${disposable-}${way_back-}" || return 0
 	set -- "$db"
 	test -n "$RESOURCE_HOST" || while IFS= read -r name; do test "$name" = "$db" || set -- "$@" "$name"; done <"$work/had"
 	{ find_floats "$@" && "$dump" $as $more $everything --add-drop-database --databases -- "$@" && exact_floats named; } >"$work/before" ||
@@ -106,6 +108,11 @@ added() { databases >"$work/now" && { grep -vxF -f "$work/had" "$work/now" || te
 back() {
 	failure=$?
 	test -z "${disposable-}" || exit $failure
+	if test -n "${way_back-}"; then
+		echo "the rows since the dump's last schema change or commit were rolled back, but anything before that has taken" \
+			"effect; to go back to the data from before the import, which also drops the app's later writes, run: $way_back" >&2
+		exit $failure
+	fi
 	test -n "$RESOURCE_HOST" || added | sed 's/`/``/g; s/.*/DROP DATABASE `&`;/' | ask
 	ask_once <"$work/before" || fail 'the previous data cannot be reloaded; restore a backup'
 	echo 'the previous data has been put back' >&2
@@ -153,6 +160,8 @@ import() {
 	examine
 	test -z "${from_empty-}" || recreate || exit 1
 	keep
+	# A file that only changes rows is one transaction.
+	test -z "${way_back-}" || first='SET autocommit = 0'
 	load "$db" adapted || back
 	test -n "$RESOURCE_HOST" || { new=$(added) && printf '%s\n' "$new" |
 		sed "/^\$/d; s/\`/\`\`/g; s/[_%]/\\\\&/g; s/.*/GRANT ALL ON \`&\`.* TO $me;/" | ask; } || back
@@ -169,5 +178,6 @@ raise_limit() {
 # If that fails the server has ended, and starts with its own limit.
 lower_limit() { ask -e "SET GLOBAL max_allowed_packet = $packet" </dev/null 2>/dev/null; }
 
+first=
 receive
 raise_limit

@@ -59,13 +59,7 @@ done <<END
 $others
 END
 
-# Settings of ALTER SYSTEM are comments, so that psql does not change the server of who loads the backup by hand. Those
-# that are not for sessions could keep another server from starting, and those of modules are unknown without them. The
-# limit of slots is the rack's own.
-altered="SELECT f.name, f.setting AS value,
-	coalesce(context IN ('user', 'superuser'), false) AND f.name NOT LIKE '%.%' AND f.setting !~ '[\\n\\r]' AS safe
-	FROM pg_file_settings f LEFT JOIN pg_settings s ON lower(s.name) = lower(f.name) WHERE f.sourcefile LIKE '%/postgresql.auto.conf'
-	AND f.name <> 'max_slot_wal_keep_size'"
+# Settings of ALTER SYSTEM are comments, so that psql does not change the server of who loads the backup by hand.
 mark settings
 on "$POSTGRES_DB" -v assignment="$assignment" -v altered="$altered" -v key="$key" <<'END' || fail 'the settings cannot be read'
 SELECT '--: ALTER SYSTEM SET ' || :assignment || ';' FROM (:altered) a WHERE safe ORDER BY name;

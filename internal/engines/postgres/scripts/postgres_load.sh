@@ -210,7 +210,7 @@ check_import() {
 
 # import_failed CODE ends an import whose transaction was rolled back. These codes mean that an object exists already.
 import_failed() {
-	case ${disposable-}:$said in yes:*'ERROR:  42P07:'* | yes:*'ERROR:  42710:'* | yes:*'ERROR:  42723:'*)
+	case $RESOURCE_HOST:$said in :*'ERROR:  42P07:'* | :*'ERROR:  42710:'* | :*'ERROR:  42723:'*)
 		echo 'to keep the other tables, drop only those in the dump; to delete ALL data and load just the dump, use:' \
 			'slipway resources import --replace' >&2 ;;
 	esac

@@ -1,0 +1,145 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"slipway/api"
+	"slipway/internal/engines"
+	"slipway/raftstore/state"
+	"slipway/server/data/helper"
+	"slipway/server/term"
+)
+
+// Add receives a whole dump, and loads it into a database that keeps serving its clients.
+func (r *Runner) Add(ctx context.Context, record *api.VolumeRecord, author string, dump io.Reader) error {
+	u, _, err := r.receive(withoutBOM(dump))
+	if err != nil {
+		return fmt.Errorf("%w; nothing was imported", err)
+	}
+	defer u.file.Close()
+	if _, busy := r.adding.LoadOrStore(record.ID, true); busy { // the scripts use fixed names for what they stage
+		return api.Errorf(api.CodeConflict, "another dump is being imported into %s; try again when that has ended",
+			record.Name()).Because(api.ReasonBusy)
+	}
+	defer r.adding.Delete(record.ID)
+
+	e, undo := engines.Of(record.Resource), ""
+	if e.Dump.StopsHalfway {
+		if undo, err = r.wayBack(ctx, record, author); err != nil {
+			return fmt.Errorf("%w; nothing was imported", err)
+		}
+	}
+	p, err := r.awaitImportable(ctx, record)
+	if err != nil {
+		return fmt.Errorf("%w; nothing was imported", err)
+	}
+	if !e.Dump.InTransaction { // a client that goes away must not leave half of the dump behind
+		ctx = context.WithoutCancel(ctx)
+	}
+	ctx, cancel := context.WithTimeout(ctx, restoreMax)
+	defer cancel()
+	err = helper.While(ctx, r.cfg.Store, []*api.Process{p}, func(ctx context.Context) error {
+		return u.read(func(in io.Reader) error { return r.shell(ctx, p, e.Tools().AddingImport(undo), in, nil) })
+	})
+	return addError(record, undo, err)
+}
+
+// addError explains the result of the script that adds a dump.
+func addError(record *api.VolumeRecord, undo string, err error) error {
+	if err == nil {
+		return nil
+	}
+	if exit, ok := errors.AsType[*helper.ExitError](err); ok && exit.Code != killed { // it says what it has left
+		return api.Errorf(api.CodeInvalid, "the import into %s failed: %s", record.Name(), exit)
+	}
+	next := "check its data before you import the dump again"
+	if undo != "" {
+		next = "to go back to the data from before the import, run: " + undo
+	}
+	return api.Errorf(api.CodeConflict, "the import into %s was interrupted: %v; %s", record.Name(), err, next).
+		Because(api.ReasonInterrupted)
+}
+
+// awaitImportable waits while a database restarts, and returns its primary if a dump may be added to it now.
+func (r *Runner) awaitImportable(ctx context.Context, record *api.VolumeRecord) (*api.Process, error) {
+	v, err := term.Await(ctx, r.cfg.Store, func(v *state.View) bool {
+		now, ok := v.Volume(record.App, record.ID)
+		return !ok || v.Blocker(api.OpBackup, now) == nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	now, ok := v.Volume(record.App, record.ID)
+	if !ok {
+		return nil, api.Errorf(api.CodeConflict, "%s of app %s was deleted or renamed during the upload", record.Name(),
+			record.App)
+	}
+	if err := v.NoImport(now, false); err != nil {
+		return nil, err
+	}
+	return running(v, now.Key())
+}
+
+// wayBack returns the command that restores the data which a database has now. It makes a backup only if the archive
+// cannot restore this moment.
+func (r *Runner) wayBack(ctx context.Context, record *api.VolumeRecord, author string) (string, error) {
+	if _, err := r.awaitImportable(ctx, record); err != nil {
+		return "", err
+	}
+	restore := fmt.Sprintf("slipway resources restore %s -a %s ", record.Name(), record.App)
+	at := r.cfg.Now().Truncate(time.Second).Add(time.Second) // a binary log is restored to the start of a second
+	if !term.Sleep(ctx, at.Sub(r.cfg.Now())) {
+		return "", ctx.Err()
+	}
+	if now, ok := r.cfg.Store.View().Volume(record.App, record.ID); ok && keepsUp(now.Archive) {
+		return restore + fmt.Sprintf("--at %q", api.FormatMoment(at)), nil
+	}
+	id, err := r.backUpForImport(ctx, record, author)
+	if err != nil {
+		return "", api.Errorf(api.CodeConflict, "%s could not be backed up first: %v", record.Name(), err)
+	}
+	return restore + string(id), nil
+}
+
+// keepsUp reports whether an archive has a base backup of the current data, and receives the log.
+func keepsUp(a *api.Archive) bool {
+	return a != nil && len(a.Windows) > 0 && !a.Outdated && a.Stalled == nil && a.Unsupported == "" &&
+		!a.Latest().Before(a.Through)
+}
+
+// backUpForImport makes a backup, and waits for its proof.
+func (r *Runner) backUpForImport(ctx context.Context, record *api.VolumeRecord, author string) (api.BackupID, error) {
+	idle := func(v *state.View) bool {
+		return !slices.ContainsFunc(v.Backups(record.App, record.Service),
+			func(b *api.Backup) bool { return b.Status == api.BackupRunning })
+	}
+	v, err := term.Await(ctx, r.cfg.Store, idle)
+	if err != nil {
+		return "", err
+	}
+	b := api.Backup{
+		ID: api.NewIDs(r.cfg.Rand()).Backup(), App: record.App, Resource: record.Service.Resource(),
+		Status: api.BackupRunning, Author: author, Created: r.cfg.Now(), Type: record.Resource, Before: api.BeforeImport,
+	}
+	if p := v.Primary(record.Key()); p != nil {
+		b.Image = v.VersionOf(p).Image
+	}
+	if err := r.put(ctx, b); err != nil {
+		return "", err
+	}
+	if v, err = term.Await(ctx, r.cfg.Store, idle); err != nil {
+		return "", err
+	}
+	switch made, ok := v.Backup(state.BackupName(&b)); {
+	case !ok:
+		return "", api.NotFound("backup", string(b.ID), nil)
+	case !made.Status.Kept():
+		return "", fmt.Errorf("backup %s %s: %s", b.ID, made.Status, made.Message)
+	}
+	return b.ID, nil
+}
