@@ -133,7 +133,7 @@ type Build struct {
 	Started  time.Time `json:"started,omitzero"`
 	Ended    time.Time `json:"ended,omitzero"`
 	// Images maps each service to the image that the build made or mirrored for it. An imported build has them from
-	// the start.
+	// the start. The image of a resource may be added later; see BuildOptions.Completes.
 	Images map[ServiceName]Image `json:"images,omitempty"`
 	// Pulls are the images that the build took from registries, including base images.
 	Pulls []Pull `json:"pulls,omitempty" since:"14"`
@@ -142,7 +142,7 @@ type Build struct {
 	// Cancelled means that it has failed because somebody stopped it.
 	Cancelled bool `json:"cancelled,omitzero" since:"13"`
 	// Release is the release made from the build; empty until the build is complete. Deployment is its promotion, if
-	// one was requested with the build.
+	// one was requested with the build, or the deployment for which it pulls images.
 	Release    ReleaseID    `json:"release,omitempty"`
 	Deployment DeploymentID `json:"deployment,omitempty"`
 	// Proposal is where that promotion waits instead, if the app has gates.
@@ -208,10 +208,15 @@ type BuildOptions struct {
 	Job JobID `json:"job,omitzero" since:"12"`
 	// Update is the proposal for which the build fetches images. Such a build has no release. Only the rack sets it.
 	Update ProposalID `json:"update,omitzero" since:"13"`
+	// Completes is the build that gets the images which this one pulls, because a deployment needs them. Such a build has
+	// no release. Only the rack sets it.
+	Completes BuildID `json:"completes,omitzero" since:"15"`
 }
 
 // OnlyImages reports whether the build makes no release.
-func (o *BuildOptions) OnlyImages() bool { return o.Upgrades != "" || o.Job != "" || o.Update != "" }
+func (o *BuildOptions) OnlyImages() bool {
+	return o.Upgrades != "" || o.Job != "" || o.Update != "" || o.Completes != ""
+}
 
 // Image is one image in the rack's registry.
 type Image struct {

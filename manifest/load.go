@@ -33,6 +33,9 @@ type Options struct {
 	Files map[string]api.SourceFile
 	// Outside reports whether the rack does not run a resource. If it is nil, the rack runs all of them.
 	Outside func(api.ResourceName) bool
+	// PullsImages means that Outside describes a build, and that the rack pulls the image of any other resource that the
+	// environment has no URL for.
+	PullsImages bool
 	// Running reports whether the rack already runs a resource. Such a resource keeps running when the environment has
 	// its URL; see Resource.Hidden. If it is nil, no resource is running.
 	Running func(api.ResourceName) bool

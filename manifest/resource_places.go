@@ -55,7 +55,7 @@ func (l *loader) staysInRack(r *Resource, k managed.Kind) bool {
 	case l.options.Outside != nil && k.Type == typeFiles:
 		return chosen == api.PlaceRack
 	case l.options.Outside != nil:
-		return !l.options.Outside(r.Name)
+		return !l.options.Outside(r.Name) || l.options.PullsImages && (chosen == api.PlaceRack || !l.options.AWS)
 	case l.lacks.places:
 		return !l.options.AWS && r.Type == k.Plain
 	}

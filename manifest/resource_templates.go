@@ -27,7 +27,12 @@ func (l *loader) runs(r *Resource) bool {
 	case !known, r.Given && r.Kind() != api.TypeMailbox, r.Managed != "", b.Late && l.lacks.places:
 		return false
 	}
-	return l.options.Outside == nil || !l.options.Outside(r.Name)
+	return l.hasImage(r)
+}
+
+// hasImage reports whether the rack has the image of a resource, or can get it.
+func (l *loader) hasImage(r *Resource) bool {
+	return l.options.Outside == nil || l.options.PullsImages || !l.options.Outside(r.Name)
 }
 
 // imageOf returns the image of a resource.

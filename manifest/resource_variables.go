@@ -16,7 +16,7 @@ func (l *loader) keepsRunning(r *Resource) bool {
 	if o.Running == nil || !Runs(r.Type) || r.Type == api.TypeMailbox {
 		return false
 	}
-	return o.Running(r.Name) && (o.Outside == nil || !o.Outside(r.Name))
+	return o.Running(r.Name) && l.hasImage(r)
 }
 
 // Supplied lists the variables that services get for the resources in the rack or at AWS, sorted by name.

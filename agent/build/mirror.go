@@ -66,7 +66,8 @@ func (p *puller) keep(ctx context.Context, service *api.ServiceSpec) (api.Image,
 // needsNewest reports whether the image of a service is what the user deploys or updates. With an older copy of such an
 // image, the build would report a success that is not one.
 func (j *Job) needsNewest(name api.ServiceName) bool {
-	return j.Build.Options.OnlyImages() || j.service(name).Resource == "" && needed(name)
+	options := &j.Build.Options
+	return options.OnlyImages() && options.Completes == "" || j.service(name).Resource == "" && needed(name)
 }
 
 func (j *Job) service(name api.ServiceName) *api.ServiceSpec {

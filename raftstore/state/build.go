@@ -48,11 +48,11 @@ func (v *View) Builds(app api.AppName) iter.Seq[*api.Build] {
 	return table.Values(v.buildsOf, string(app)+"\x00")
 }
 
-// SourceBuilds is Builds without those that make the image of a job, or fetch an update.
+// SourceBuilds is Builds without those that make the image of a job, fetch an update, or complete another build.
 func (v *View) SourceBuilds(app api.AppName) iter.Seq[*api.Build] {
 	return func(yield func(*api.Build) bool) {
 		for b := range v.Builds(app) {
-			if b.Options.Job == "" && b.Options.Update == "" && !yield(b) {
+			if b.Options.Job == "" && b.Options.Update == "" && b.Options.Completes == "" && !yield(b) {
 				return
 			}
 		}
@@ -178,6 +178,7 @@ func (cmd EndBuild) apply(c *change) *api.Error {
 		c.dropManifest(b.App, b.Manifest)
 	}
 	c.saveBuild(b)
+	c.completeBuild(&b)
 	c.event("build."+string(b.Status), b.App, string(b.ID), b.Failure)
 	return nil
 }

@@ -171,7 +171,7 @@ func (v *View) HeldDeployment(d *api.Deployment) *api.Blocker {
 			return b
 		}
 	}
-	return nil
+	return v.heldForImages(d)
 }
 
 // Returns reports whether a process may start on a node that is cordoned or drains, because the data that it needs are

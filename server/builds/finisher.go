@@ -163,7 +163,7 @@ func (f *Finisher) buildRelease(
 	b *api.Build, images map[api.ServiceName]api.Image, base *api.Release,
 ) (*api.Release, error) {
 	for _, spec := range b.Services {
-		if images[spec.Name].Digest == "" && !strings.HasSuffix(string(spec.Name), api.ClientImage) {
+		if lacksImage(images, spec) && !b.Imported() { // its deployment pulls the rest
 			return nil, api.Errorf(api.CodeInvalid, "the builder reported no image for service %q", spec.Name)
 		}
 	}
@@ -188,10 +188,15 @@ func (f *Finisher) buildRelease(
 	return r, err
 }
 
-// finishFetch ends the build that has fetched the image of an upgrade.
+// lacksImage reports whether the image of a service is missing. The client programs of a database at AWS are optional.
+func lacksImage(images map[api.ServiceName]api.Image, spec api.ServiceSpec) bool {
+	return images[spec.Name].Digest == "" && !strings.HasSuffix(string(spec.Name), api.ClientImage)
+}
+
+// finishFetch ends a build that has only fetched images.
 func (f *Finisher) finishFetch(ctx context.Context, b *api.Build, images map[api.ServiceName]api.Image) error {
 	end := state.EndBuild{Build: b.ID, Images: images}
-	if slices.ContainsFunc(b.Services, func(spec api.ServiceSpec) bool { return images[spec.Name].Digest == "" }) {
+	if slices.ContainsFunc(b.Services, func(spec api.ServiceSpec) bool { return lacksImage(images, spec) }) {
 		end.Failure = "the builder reported no image"
 	}
 	return f.endBuild(ctx, b, "fetched", end)

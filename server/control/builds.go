@@ -182,7 +182,9 @@ func (s *Server) ListBuilds(ctx context.Context, r *pb.AppRequest) ([]api.BuildI
 	}
 	builds := []api.BuildInfo{}
 	for b := range v.Builds(a.Name) {
-		builds = append(builds, buildInfo(v, b))
+		if b.Options.Completes == "" { // that is a part of a deployment
+			builds = append(builds, buildInfo(v, b))
+		}
 	}
 	return builds, nil
 }

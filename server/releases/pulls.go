@@ -35,7 +35,7 @@ func PullOptions(v *state.View, b *api.Build) api.PullOptions {
 func WithKeptImages(v *state.View, b *api.Build, images map[api.ServiceName]api.Image) map[api.ServiceName]api.Image {
 	all := map[api.ServiceName]api.Image{}
 	maps.Copy(all, images)
-	if b.Options.OnlyImages() {
+	if b.Options.OnlyImages() && b.Options.Completes == "" {
 		return all
 	}
 	if running := runningBuild(v, b.App); running != nil && b.Options.KeepImages {

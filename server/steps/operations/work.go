@@ -36,6 +36,8 @@ func ofRollout(v *state.View, d *api.Deployment) api.Operation {
 		return ended(op, d.Ended, false, cmp.Or(d.Cause, "it was "+string(d.Status)), reason)
 	case d.Status == api.DeployRollingBack:
 		op.Doing, op.Message = "rolling back", d.Cause
+	case d.Waiting && len(v.MissingImages(d.Release)) > 0:
+		op.Doing = "pulling images"
 	case d.Waiting:
 		op.Doing = "waiting for its data"
 	case d.DetachBackup.Pending():

@@ -128,7 +128,7 @@ func (p *pass) step() {
 
 // forward moves the app towards the deployment's release, or starts to roll back.
 func (p *pass) forward(d api.Deployment) {
-	if p.awaitData(d) || p.awaitDetachBackup(d) || p.awaitRehearsal(d) || p.awaitBackups(d) {
+	if p.awaitImages(d) || p.awaitData(d) || p.awaitDetachBackup(d) || p.awaitRehearsal(d) || p.awaitBackups(d) {
 		return
 	}
 	if !d.Cancel && p.awaken(d.Release) || p.awaitFinalBackup(d) {
