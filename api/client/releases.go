@@ -81,6 +81,13 @@ func (c *Client) PromoteRehearsed(ctx context.Context, app api.AppName, release 
 		&pb.ObjectRequest{App: string(app), Id: release, RequestId: requestID()}))
 }
 
+// PromoteResources starts only the resources of a release, in an app that runs no services yet. Their data can then be
+// loaded before any service or hook sees it. To start the services, promote the newest release.
+func (c *Client) PromoteResources(ctx context.Context, app api.AppName, release string) (api.Deployment, error) {
+	return one[api.Deployment](c.rpc.PromoteResources(ctx,
+		&pb.ObjectRequest{App: string(app), Id: release, RequestId: requestID()}))
+}
+
 // rehearsalFormat is the first format of a rack with rehearsals.
 const rehearsalFormat = 12
 

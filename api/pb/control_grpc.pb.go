@@ -109,6 +109,7 @@ const (
 	Control_SetEnv_FullMethodName                     = "/slipway.v1.Control/SetEnv"
 	Control_Promote_FullMethodName                    = "/slipway.v1.Control/Promote"
 	Control_PromoteRehearsed_FullMethodName           = "/slipway.v1.Control/PromoteRehearsed"
+	Control_PromoteResources_FullMethodName           = "/slipway.v1.Control/PromoteResources"
 	Control_Rollback_FullMethodName                   = "/slipway.v1.Control/Rollback"
 	Control_ListPipelines_FullMethodName              = "/slipway.v1.Control/ListPipelines"
 	Control_SetPipeline_FullMethodName                = "/slipway.v1.Control/SetPipeline"
@@ -358,6 +359,7 @@ type ControlClient interface {
 	SetEnv(ctx context.Context, in *SetEnvRequest, opts ...grpc.CallOption) (*Document, error)
 	Promote(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
 	PromoteRehearsed(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
+	PromoteResources(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
 	Rollback(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
 	// Pipelines, and the proposals that wait for their gates. In lists, app "" is all that the caller may see.
 	ListPipelines(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
@@ -1432,6 +1434,16 @@ func (c *controlClient) PromoteRehearsed(ctx context.Context, in *ObjectRequest,
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Document)
 	err := c.cc.Invoke(ctx, Control_PromoteRehearsed_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *controlClient) PromoteResources(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_PromoteResources_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -3065,6 +3077,7 @@ type ControlServer interface {
 	SetEnv(context.Context, *SetEnvRequest) (*Document, error)
 	Promote(context.Context, *ObjectRequest) (*Document, error)
 	PromoteRehearsed(context.Context, *ObjectRequest) (*Document, error)
+	PromoteResources(context.Context, *ObjectRequest) (*Document, error)
 	Rollback(context.Context, *ObjectRequest) (*Document, error)
 	// Pipelines, and the proposals that wait for their gates. In lists, app "" is all that the caller may see.
 	ListPipelines(context.Context, *AppRequest) (*Documents, error)
@@ -3530,6 +3543,9 @@ func (UnimplementedControlServer) Promote(context.Context, *ObjectRequest) (*Doc
 }
 func (UnimplementedControlServer) PromoteRehearsed(context.Context, *ObjectRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method PromoteRehearsed not implemented")
+}
+func (UnimplementedControlServer) PromoteResources(context.Context, *ObjectRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method PromoteResources not implemented")
 }
 func (UnimplementedControlServer) Rollback(context.Context, *ObjectRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method Rollback not implemented")
@@ -5443,6 +5459,24 @@ func _Control_PromoteRehearsed_Handler(srv interface{}, ctx context.Context, dec
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ControlServer).PromoteRehearsed(ctx, req.(*ObjectRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Control_PromoteResources_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ObjectRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).PromoteResources(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_PromoteResources_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).PromoteResources(ctx, req.(*ObjectRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -8357,6 +8391,10 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "PromoteRehearsed",
 			Handler:    _Control_PromoteRehearsed_Handler,
+		},
+		{
+			MethodName: "PromoteResources",
+			Handler:    _Control_PromoteResources_Handler,
 		},
 		{
 			MethodName: "Rollback",

@@ -37,7 +37,7 @@ func TestEverydayWork(t *testing.T) {
 		"verbs": verbsWork, "bad-releases": badReleasesGoBack, "push": pushDeploys, "import": importedImagesRun,
 		"clone": cloneHasTheData, "copy": databaseMovesToAnother,
 		"pasted": pastedURLHidesTheDatabase, "shared": copiesLeaveASharedDatabase, "mail": copiesMailNobody,
-		"forms": formsKeepTheirFileNames,
+		"forms": formsKeepTheirFileNames, "late": releaseStartsItsDatabase,
 	})
 }
 

@@ -22,7 +22,7 @@ import (
 // find the files, owners and settings of the image that Convox had built.
 func importedImagesRun(t *testing.T, r *rack) {
 	image := foreignImage(t)
-	for app, archive := range map[string]string{"second": savedImage(t, image), "third": imageLayout(t, image)} {
+	for app, archive := range map[string]string{"second": savedImage(t, image, "web"), "third": imageLayout(t, image)} {
 		file := filepath.Join(r.Dir, app+".tgz")
 		build := map[string]string{"id": "BAAAAAAAAAA", "description": "from elsewhere", "manifest": "environment:\n  - VERSION\nservices:\n  web:\n    build: .\n    port: 3000\n    health: /check\n    tls:\n      redirect: false\n"}
 		text, err := json.Marshal(build)
@@ -91,14 +91,18 @@ func layerOf(t *testing.T, entries ...archives.Entry) v1.Layer {
 }
 
 // savedImage is what docker save writes.
-func savedImage(t *testing.T, image v1.Image) string {
+func savedImage(t *testing.T, image v1.Image, services ...string) string {
 	t.Helper()
-	tag, err := name.NewTag("registry.test/second:web.BAAAAAAAAAA")
-	if err != nil {
-		t.Fatal(err)
+	images := map[name.Tag]v1.Image{}
+	for _, service := range services {
+		tag, err := name.NewTag("registry.test/second:" + service + ".BAAAAAAAAAA")
+		if err != nil {
+			t.Fatal(err)
+		}
+		images[tag] = image
 	}
 	var b bytes.Buffer
-	if err := tarball.Write(tag, image, &b); err != nil {
+	if err := tarball.MultiWrite(images, &b); err != nil {
 		t.Fatal(err)
 	}
 	return b.String()

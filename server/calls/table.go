@@ -135,6 +135,7 @@ var (
 	SetEnv           = one[pb.SetEnvRequest, api.ReleaseInfo]("SetEnv", deploy, begins(api.OpDeployment))
 	Promote          = one[pb.ObjectRequest, api.Deployment]("Promote", deploy, begins(api.OpDeployment))
 	PromoteRehearsed = one[pb.ObjectRequest, api.Deployment]("PromoteRehearsed", deploy, begins(api.OpDeployment))
+	PromoteResources = one[pb.ObjectRequest, api.Deployment]("PromoteResources", deploy, begins(api.OpDeployment))
 	Rollback         = one[pb.ObjectRequest, api.Deployment]("Rollback", deploy, begins(api.OpDeployment))
 )
 

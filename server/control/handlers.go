@@ -97,6 +97,7 @@ func (s *Server) Handlers() []calls.Handler {
 		calls.SetEnv.Handle(s.SetEnv),
 		calls.Promote.Handle(s.Promote),
 		calls.PromoteRehearsed.Handle(s.PromoteRehearsed),
+		calls.PromoteResources.Handle(s.PromoteResources),
 		calls.Rollback.Handle(s.Rollback),
 
 		calls.ListPipelines.Handle(s.ListPipelines),

@@ -16,7 +16,8 @@ func appRoutes() []route {
 			answer: []shapes.App{}, serve: listApps,
 		},
 		{
-			method: "POST", path: "/apps", summary: "Create an app", right: rightDeploy, calls: []string{"CreateApp"},
+			method: "POST", path: "/apps", summary: "Create an app", right: rightDeploy,
+			calls: []string{"CreateApp", "GetApp", "ListBuilds", "ListVolumeRecords"},
 			params: []param{
 				{name: "name", in: inForm, required: true, doc: "name of the app"},
 				{name: "generation", in: inForm, doc: "generation of the manifest, 2 or 3; ignored"},
@@ -90,9 +91,4 @@ func updateApp(c *call) error {
 func listApps(c *call) error {
 	apps, err := c.rack.Apps(c)
 	return c.json(shapes.ConvertAll(apps, shapes.AppOf), err)
-}
-
-func createApp(c *call) error {
-	a, err := c.rack.CreateTeamApp(c, api.AppName(c.text("name")), api.TeamName(c.text("team")))
-	return c.json(shapes.AppOf(a), err)
 }

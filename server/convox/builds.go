@@ -60,6 +60,7 @@ func buildRoutes() []route {
 			calls: []string{"ImportBuild", "WatchBuild", "GetBuild"}, body: "the answer of a build export",
 			answer: shapes.Build{}, serve: func(c *call) error {
 				b, err := c.rack.ImportBuild(c, c.app(), c.r.Body)
+				c.conn.recordImportedBuild(c.app())
 				return c.json(shapes.BuildOf(c.app(), b), err)
 			},
 		},

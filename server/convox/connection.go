@@ -27,7 +27,9 @@ type connState struct {
 	created     bool          // the client has created a release
 	sawAll      bool          // the client has listed the resources
 	last        time.Time     // when the last request began
-	table       *ConnTable    // nil if the connection is not in one
+	ended       time.Time     // when the last request ended
+	importing   appImport
+	table       *ConnTable // nil if the connection is not in one
 }
 
 type connKey struct{}
@@ -50,8 +52,18 @@ func (v *connState) begin(secret string, app api.AppName) (looked bool) {
 		looked, v.app, v.newest, v.sawReleases, v.envRelease = false, app, "", false, ""
 		v.sawAll = false
 	}
+	if v.caller != caller || time.Since(v.ended) > importPauseMax {
+		v.importing = appImport{}
+	}
 	v.caller, v.last = caller, time.Now()
 	return looked
+}
+
+// end ends a request.
+func (v *connState) end() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.ended = time.Now()
 }
 
 // recordApp records that the client has requested the app.

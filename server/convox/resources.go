@@ -90,5 +90,8 @@ func importResource(c *call) error {
 	} else if err != nil {
 		return api.Errorf(api.CodeInvalid, "the dump cannot be read: %w", err)
 	}
-	return c.ok(c.rack.Import(c, c.app(), c.resource(), dump))
+	if !c.conn.importsApp(c.app()) {
+		return c.ok(c.rack.Import(c, c.app(), c.resource(), dump))
+	}
+	return c.ok(c.replaceData(dump))
 }

@@ -133,6 +133,7 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request, rt *route, id string
 		rack: client.New(&callerConn{a.cfg.Conn, secret, rt.calls}), conn: connOf(r.Context()),
 	}
 	c.sawApp = c.conn.begin(secret, api.AppName(r.PathValue("app")))
+	defer c.conn.end()
 	var err error
 	if rt.unsupported != "" {
 		err = shapes.NotImplemented("%s", rt.unsupported)

@@ -47,8 +47,6 @@ type exportedBuild struct {
 	ID          string `json:"id"`
 	Description string `json:"description"`
 	Manifest    string `json:"manifest"`
-	// Resources are the services of the resources whose images are in the archive. Convox has none.
-	Resources []api.ServiceName `json:"resources"`
 }
 
 // BuildArchive is the file in an archive that contains the build.
@@ -91,8 +89,10 @@ func (a *Contents) Read(r io.Reader) error {
 			return err
 		case name == BuildArchive:
 			return a.readBuild(r)
-		case path.Dir(name) == "resources":
-			a.Dumps = append(a.Dumps, strings.TrimSuffix(path.Base(name), path.Ext(name)))
+		case dumpOf(name) != "":
+			if n, _ := io.CopyN(io.Discard, r, 1); n > 0 { // the dump of a cache is empty; EachFile reports an error
+				a.Dumps = append(a.Dumps, dumpOf(name))
+			}
 		}
 		return nil
 	})
@@ -102,6 +102,38 @@ func (a *Contents) Read(r io.Reader) error {
 	}
 	maps.Copy(a.Env, a.App.Multiline)
 	return err
+}
+
+// dumpOf returns the resource whose dump is in a file of an archive; "" for any other file.
+func dumpOf(file string) string {
+	if path.Dir(file) != "resources" {
+		return ""
+	}
+	return strings.TrimSuffix(path.Base(file), path.Ext(file))
+}
+
+// WithBuild calls use with the build in an archive.
+func WithBuild(archive string, use func(io.Reader) error) error {
+	return withFile(archive, func(name string) bool { return name == BuildArchive }, use)
+}
+
+// WithDump calls use with the dump of a resource in an archive.
+func WithDump(archive, resource string, use func(io.Reader) error) error {
+	return withFile(archive, func(name string) bool { return dumpOf(name) == resource }, use)
+}
+
+func withFile(archive string, wanted func(name string) bool, use func(io.Reader) error) error {
+	f, err := os.Open(archive)
+	if err != nil {
+		return fmt.Errorf("read the archive: %w", err)
+	}
+	defer f.Close()
+	return EachFile(f, func(name string, r io.Reader) error {
+		if !wanted(name) {
+			return nil
+		}
+		return use(r)
+	})
 }
 
 // readBuild reads the description of a build from the output of `convox builds export`.

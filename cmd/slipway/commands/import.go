@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -42,14 +41,14 @@ func (s CLI) importCommand() *cobra.Command {
 	convox := s.NewCommand(shell.Command{
 		Use: "convox FILE", Short: "Create an app from a Convox export", Args: shell.Between(1, 1),
 		Long: "Create an app from a file written by `convox apps export -f FILE`. The app gets\n" +
-			"the exported environment variables, and a release with the images of its last\n" +
-			"build is deployed. To build the release from a directory instead, pass\n" +
-			"--source.\n\n" +
+			"the exported environment variables and the images of its last build. The rack\n" +
+			"starts its databases and loads their dumps, and then deploys the app. To build\n" +
+			"the release from a directory instead, pass --source.\n\n" +
 			"The command first shows what it will do, and what it will leave out and why,\n" +
-			"and asks for confirmation. --dry-run stops there.\n\n" +
-			"To use an existing database, set its URL with --env. Copy its data with the\n" +
-			"database's own tools.",
-		Example: "  slipway import convox shop.tgz --dry-run\n  slipway import convox shop.tgz --env DATABASE_URL=postgres://db.example.com/shop\n" +
+			"and asks for confirmation. --dry-run stops there. If the import fails, run the\n" +
+			"command again to continue it.\n\n" +
+			"To keep using an existing database, set its URL with --env.",
+		Example: "  slipway import convox shop.tgz --dry-run\n  slipway import convox shop.tgz\n" +
 			"  slipway import convox shop.tgz -a store --source . --yes",
 		Run: func(ctx context.Context, args []string) error { return s.importConvox(ctx, args[0], f) },
 	})
@@ -82,6 +81,7 @@ type importPlan struct {
 	source   source.ManifestFile // from --source or the archive
 	specs    []api.ServiceSpec
 	hasBuild bool
+	dumps    []api.ResourceName // that are loaded
 }
 
 // skippedPart is a part of the app that is not imported.
@@ -99,7 +99,7 @@ func (s CLI) importConvox(ctx context.Context, file string, f importFlags) error
 	if err != nil {
 		return err
 	}
-	if err := importable(ctx, rack, p.App); err != nil {
+	if err := p.checkApp(ctx, rack, file); err != nil {
 		return err
 	}
 	if err := s.printImportPlan(p, f.dryRun); err != nil {
@@ -120,19 +120,41 @@ func (s CLI) importConvox(ctx context.Context, file string, f importFlags) error
 	return s.runImport(ctx, rack, file, p, f)
 }
 
-// importable returns an error if the app exists and has builds. An app without builds is fine: an earlier import may
-// have created it and failed.
-func importable(ctx context.Context, rack *client.Client, app api.AppName) error {
-	builds, err := rack.Builds(ctx, app)
+// checkApp returns an error if the app exists, unless it is empty or an earlier attempt at this import has left it
+// unfinished. The services of such an app have never run, so it has no data of its own.
+func (p *importPlan) checkApp(ctx context.Context, rack *client.Client, file string) error {
+	builds, err := rack.Builds(ctx, p.App)
 	if api.CodeOf(err) == api.CodeNotFound {
 		return nil
 	}
 	if err != nil || len(builds) == 0 {
 		return err
 	}
+	foreign := slices.ContainsFunc(builds, func(b api.BuildInfo) bool {
+		sent := b.Process == "" && b.Description == p.archive.Build.Description
+		return !sent && b.Description != importDescription(file)
+	})
+	served, err := hasServed(ctx, rack, p.App)
+	if err != nil || !foreign && !served {
+		return err
+	}
 	return api.Errorf(api.CodeConflict,
-		"app %q exists already and has builds; choose another name with -a, or deploy to it: slipway deploy -a %s", app, app)
+		"app %q exists already and has builds; choose another name with -a, or deploy to it: slipway deploy -a %s", p.App,
+		p.App)
 }
+
+// hasServed reports whether the active release of an app has any services besides its resources.
+func hasServed(ctx context.Context, rack *client.Client, app api.AppName) (bool, error) {
+	info, err := rack.App(ctx, app)
+	if err != nil || info.Release == "" {
+		return false, err
+	}
+	services, err := rack.Services(ctx, app)
+	return len(services) > 0, err
+}
+
+// importDescription is the description of the build of an import with --source.
+func importDescription(file string) string { return "import of " + shell.OneLine(filepath.Base(file)) }
 
 // planImport reads an archive and plans its import.
 func (s CLI) planImport(file string, f importFlags) (*importPlan, error) {
@@ -170,10 +192,7 @@ func (s CLI) planImport(file string, f importFlags) (*importPlan, error) {
 // readManifest reads the services from the manifest, the variables that they need, and the settings that have no
 // effect here.
 func (p *importPlan) readManifest() error {
-	m, err := manifest.Load(p.source.Text, manifest.Options{
-		Env: p.env, SkipRequired: true, AllowPrivileged: true,
-		Outside: func(name api.ResourceName) bool { return !slices.Contains(p.archive.Build.Resources, name.Service()) },
-	})
+	m, err := manifest.Load(p.source.Text, manifest.Options{Env: p.env, SkipRequired: true, AllowPrivileged: true})
 	if err != nil {
 		return fmt.Errorf("%s of app %s: %w", p.source.Name, p.App, err)
 	}
@@ -184,16 +203,9 @@ func (p *importPlan) readManifest() error {
 	for _, name := range m.Missing {
 		p.Missing[name] = "the manifest requires it"
 	}
-	for _, r := range m.Resources {
-		switch {
-		case r.Service != nil && len(r.Service.Spec.Volumes) > 0:
-			p.skip("data of resource "+string(r.Name), fmt.Sprintf(
-				"it begins empty; to fill it: slipway resources export %[1]s -a %[2]s -f FILE; slipway resources import %[1]s -a %[3]s -f FILE",
-				r.Name, shell.OneLine(p.archive.App.Name), p.App))
-		case r.Service == nil && !r.Given:
-			name := strings.ToUpper(strings.ReplaceAll(string(r.Name), "-", "_")) + "_URL"
-			p.Missing[name] = fmt.Sprintf("it is the URL of resource %s (%s), which is not in the archive", r.Name, r.Type)
-		}
+	p.planData(m)
+	for _, note := range m.Unlinked() {
+		p.skip("resource", note)
 	}
 	for _, path := range m.NotActing {
 		p.skip(path, "it stays in the manifest, but "+m.Effect(path))
@@ -217,6 +229,9 @@ func (p *importPlan) plan(f importFlags) {
 	default:
 		do("build the source in %s: %s", f.source, strings.Join(specNames(p.specs), ", "))
 	}
+	for _, name := range p.dumps {
+		do("start %s, and load its dump", name)
+	}
 	if p.hasBuild && f.promote {
 		do("deploy the release")
 	}
@@ -224,9 +239,9 @@ func (p *importPlan) plan(f importFlags) {
 		p.skip("parameter "+name, "apps have no parameters; configure the app in the manifest")
 	}
 	for _, name := range p.archive.Dumps {
-		p.skip("data of resource "+name,
-			"deploy the source, which creates the database, then import a dump: slipway resources import "+
-				name+" -a "+string(p.App))
+		if !slices.Contains(p.dumps, api.ResourceName(name)) {
+			p.skip("data of resource "+name, "the app has no such database in the rack, or its URL points elsewhere")
+		}
 	}
 	if p.archive.App.Locked {
 		p.skip("lock", "the new app is not locked; to lock it: slipway apps lock -a "+string(p.App))
@@ -240,7 +255,9 @@ func (p *importPlan) plan(f importFlags) {
 
 func specNames(specs []api.ServiceSpec) (out []string) {
 	for _, spec := range specs {
-		out = append(out, string(spec.Name))
+		if spec.Resource == "" {
+			out = append(out, string(spec.Name))
+		}
 	}
 	return out
 }
@@ -290,32 +307,27 @@ func (s CLI) runImport(ctx context.Context, rack *client.Client, file string, p 
 		}
 		return s.Print(info, shell.Nothing)
 	}
-	if f.source != "" {
-		b, err := s.Build(ctx, rack, p.App, f.source,
-			&BuildFlags{manifest: p.source.Name, description: "import of " + shell.OneLine(filepath.Base(file)),
-				promote: f.promote})
-		if err != nil {
-			return err
-		}
-		if f.promote {
-			return s.AfterBuild(ctx, rack, p.App, b, PromoteFlags{Wait: f.wait})
-		}
-		return s.afterImport(p.App, b)
+	b, err := s.buildForImport(ctx, rack, file, p, f)
+	if err == nil && len(p.dumps) > 0 {
+		b.Release, err = s.importData(ctx, rack, file, p, b.Release)
 	}
-	b, err := s.sendBuild(ctx, rack, p.App, file)
-	if err != nil {
-		return err
+	switch {
+	case err != nil:
+		return fmt.Errorf("%w; when that is solved, run this command again to continue", err)
+	case !f.promote:
+		return s.Print(b, func() error { return s.Println("Deploy it: slipway promote -a " + string(p.App)) })
 	}
-	if f.promote {
-		// the plan showed the notes
-		return s.promote(ctx, rack, p.App, string(b.Release),
-			PromoteFlags{Wait: f.wait, notesPrinted: true})
-	}
-	return s.afterImport(p.App, b)
+	return s.promote(ctx, rack, p.App, string(b.Release), PromoteFlags{Wait: f.wait, notesPrinted: true})
 }
 
-func (s CLI) afterImport(app api.AppName, b api.BuildInfo) error {
-	return s.Print(b, func() error { return s.Println("Deploy it: slipway promote -a " + string(app)) })
+// buildForImport sends the build of an archive, or builds the source.
+func (s CLI) buildForImport(
+	ctx context.Context, rack *client.Client, file string, p *importPlan, f importFlags,
+) (api.BuildInfo, error) {
+	if f.source == "" {
+		return s.sendBuild(ctx, rack, p.App, file)
+	}
+	return s.Build(ctx, rack, p.App, f.source, &BuildFlags{manifest: p.source.Name, description: importDescription(file)})
 }
 
 // sendBuild uploads the build in an archive to the rack.
@@ -323,15 +335,8 @@ func (s CLI) sendBuild(
 	ctx context.Context, rack *client.Client, app api.AppName, file string,
 ) (b api.BuildInfo, err error) {
 	err = s.Step("Sending the images of "+shell.OneLine(filepath.Base(file)), func() (string, error) {
-		f, err := os.Open(file)
-		if err != nil {
-			return "", fmt.Errorf("read the archive: %w", err)
-		}
-		defer f.Close()
-		return "", archive.EachFile(f, func(name string, r io.Reader) (err error) {
-			if name == archive.BuildArchive {
-				b, err = rack.ImportBuild(ctx, app, r)
-			}
+		return "", archive.WithBuild(file, func(r io.Reader) (err error) {
+			b, err = rack.ImportBuild(ctx, app, r)
 			return err
 		})
 	})
