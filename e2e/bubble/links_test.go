@@ -20,6 +20,7 @@ type linked struct {
 
 const (
 	onlyDatabase = "resources: {main: {type: postgres}}\n"
+	variableUser = "services: {web: {image: app, port: 3000, environment: [MAIN_URL=]}}"
 	databaseUser = onlyDatabase + "services: {web: {image: app, port: 3000, resources: [main]}}"
 )
 
@@ -102,6 +103,23 @@ func (l *linked) do(step string) {
 		s.remove(l.user)
 		l.rename(&l.owner)
 		s.types("slipway apps undelete " + string(l.user))
+	case "delete":
+		s.remove(l.user)
+	case "begin-delete":
+		s.must(nil, s.DeleteApp(s.ctx, l.user))
+	case "undelete":
+		s.types("slipway apps undelete " + string(l.user))
+	case "undelete-owner":
+		s.remove(l.owner)
+		s.types("slipway apps undelete " + string(l.owner))
+	case "stop", "start":
+		s.types(fmt.Sprintf("slipway apps %s %s --wait", step, l.user))
+	case "unlink":
+		s.types(fmt.Sprintf("slipway rack resources unlink %s --promote -a %s", l.owner, l.user))
+	case "link":
+		s.types(fmt.Sprintf("slipway rack resources link %s --promote -a %s", l.owner, l.user))
+	case "back":
+		s.rollBack(l.user, string(l.first))
 	default:
 		s.t.Fatalf("there is no step %s", step)
 	}
@@ -153,5 +171,81 @@ func TestTheOldNameOfAUserGrantsNoPassword(t *testing.T) {
 		l.user = "crm"
 		l.s.types("slipway rack resources link main --promote -a crm")
 		l.connects("linking again")
+	})
+}
+
+// withVariableUser runs a test on a shared database, and on a user that also runs without it.
+func withVariableUser(t *testing.T, test func(l *linked)) {
+	withLink(t, onlyDatabase, []string{"resource-main"}, func(l *linked) {
+		s := l.s
+		s.remove(l.user)
+		l.user = "blog"
+		s.must(s.CreateApp(s.ctx, l.user))
+		s.must(s.SetEnv(s.ctx, l.user, client.EnvChange{Set: map[string]string{"MAIN_URL": l.url()}}))
+		s.deployImages(l.user, variableUser, "web")
+		a, err := s.App(s.ctx, l.user)
+		s.must(a, err)
+		l.first = a.Release
+		test(l)
+	})
+}
+
+func (l *linked) doAll(steps string) {
+	for step := range strings.FieldsSeq(steps) {
+		l.do(step)
+	}
+}
+
+func TestAReleaseComesBackWithTheCurrentPassword(t *testing.T) {
+	for _, order := range []string{
+		"delete password undelete",
+		"begin-delete password undelete",
+		"password delete password password undelete back",
+		"rename-user delete password rename-owner undelete password",
+		"delete password undelete-owner undelete",
+		"stop password password start",
+		"stop delete password undelete start",
+		"unlink password link back",
+		"password unlink password password link back password back",
+	} {
+		t.Run(order, func(t *testing.T) {
+			withVariableUser(t, func(l *linked) {
+				l.doAll(order)
+				l.connects("all steps")
+			})
+		})
+	}
+}
+
+// Unlinking an app and changing the password takes its access away, and no old release brings that back.
+func TestAnUnlinkedAppDoesNotRollBackToItsOldPassword(t *testing.T) {
+	for _, order := range []string{"unlink password", "unlink delete password undelete"} {
+		t.Run(order, func(t *testing.T) {
+			withVariableUser(t, func(l *linked) {
+				l.doAll(order)
+				_, err := l.s.tries(fmt.Sprintf("slipway rollback %s -a blog", l.first))
+				l.s.mentions("the refusal", err, "slipway rack resources link main -a blog")
+				l.s.types(fmt.Sprintf("slipway rollback %s --code-only -a blog", l.first))
+				if got := l.givenTo(l.user); got != "" {
+					t.Errorf("the unlinked app has %s", got)
+				}
+				l.s.types("slipway rack resources link main -a blog")
+				l.do("back")
+				l.connects("following the advice")
+			})
+		})
+	}
+}
+
+func TestTheNameOfADeletedUserGrantsNoPassword(t *testing.T) {
+	withLink(t, onlyDatabase, []string{"resource-main"}, func(l *linked) {
+		old := l.url()
+		l.doAll("delete password")
+		first := l.deployUser("crm", old)
+		succeeded(l.s.rack, l.s.set("crm", map[string]string{"OTHER": "1"}))
+		l.s.rollBack("crm", string(first)) // it is locked out either way, so the rollback is allowed
+		if got := l.givenTo("crm"); got != old {
+			t.Errorf("a new app with the old name and the old password gets %s", got)
+		}
 	})
 }

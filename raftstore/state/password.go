@@ -20,6 +20,8 @@ type (
 		Apps   []api.AppName
 		Sealed []byte
 		Undo   bool
+		// Deleted has the IDs of the deleted apps that will use the resource again if they are restored.
+		Deleted []string `json:",omitempty" since:"15"`
 	}
 	// MovePassword takes a change from one phase to another. If they are the same, it only stores the message.
 	MovePassword struct {
@@ -108,6 +110,7 @@ func (cmd BeginPassword) apply(c *change) *api.Error {
 		Number: cmd.Number, Phase: api.PasswordAdding, Began: c.at, Since: c.at, Apps: cmd.Apps, Sealed: cmd.Sealed,
 	}
 	c.identifyUsers(r.Password)
+	r.Password.Users = append(r.Password.Users, cmd.Deleted...)
 	if cmd.Undo { // the server knows both already
 		r.Password.Phase = api.PasswordRolling
 	}

@@ -102,6 +102,9 @@ func (s *Server) passwordCommand(
 		}, nil
 	}
 	cmd := state.BeginPassword{Key: r.Key(), Number: 1, Apps: apps, Undo: step == "undo"}
+	if v.Format() >= state.FormatV06 {
+		cmd.Deleted = s.deletedAppsWith(v, r, &logins)
+	}
 	if last != nil {
 		cmd.Number += last.Number
 	}
@@ -134,36 +137,79 @@ func (s *Server) nextLogins(v *state.View, r *api.VolumeRecord, back bool) (next
 	return next, nil
 }
 
-// appsWith lists the other apps that can log in to a resource: their newest or target release has a password that
-// works, or one for which they get that.
+// appsWith lists the other apps that can log in to a resource.
 func (s *Server) appsWith(v *state.View, r *api.VolumeRecord, logins *api.Logins) (apps []api.AppName, err error) {
-	works := &api.Logins{Old: logins.Old, New: logins.New}
 	for a := range v.Apps() {
 		if a.Name == r.App || a.Deleting {
 			continue
 		}
-		counts := works
-		if slices.Contains(slices.Collect(v.PasswordsFor(a)), r) {
-			counts = logins
+		uses, err := s.hasLogin(currentReleases(v, a), workingLogins(v, a, r, logins))
+		if err != nil {
+			return nil, err
 		}
-		newest, _ := releases.Newest(v, a.Name)
-		target, _ := releases.Target(v, a)
-		active, _ := v.Release(a.Release)
-		for _, release := range slices.Compact([]*api.Release{newest, target, active}) {
-			if release == nil {
-				continue
-			}
-			env, err := s.releases.Values(release)
-			if err != nil {
-				return nil, err
-			}
-			if slices.ContainsFunc(slices.Collect(maps.Values(env)), counts.In) {
-				apps = append(apps, a.Name)
-				break
-			}
+		if uses {
+			apps = append(apps, a.Name)
 		}
 	}
 	return apps, nil
+}
+
+// deletedAppsWith returns the IDs of the apps that could log in to a resource if they were undeleted. These include the
+// apps whose processes are still being stopped.
+func (s *Server) deletedAppsWith(v *state.View, r *api.VolumeRecord, logins *api.Logins) (ids []string) {
+	check := func(a *api.App, current []*api.Release) {
+		// A release that cannot be decrypted cannot run either, and must not block the change.
+		if uses, _ := s.hasLogin(current, workingLogins(v, a, r, logins)); uses {
+			ids = append(ids, state.AppID(a))
+		}
+	}
+	for a := range v.Apps() {
+		if a.Deleting {
+			check(a, currentReleases(v, a))
+		}
+	}
+	for d := range v.DeletedApps() {
+		var current []*api.Release
+		for i := range d.Releases { // the newest comes first
+			if i == 0 || d.Releases[i].ID == d.App.Release {
+				current = append(current, &d.Releases[i])
+			}
+		}
+		check(&d.App, current)
+	}
+	return ids
+}
+
+// currentReleases returns the newest, the target and the active release of an app, as far as it has them.
+func currentReleases(v *state.View, a *api.App) []*api.Release {
+	newest, _ := releases.Newest(v, a.Name)
+	target, _ := releases.Target(v, a)
+	active, _ := v.Release(a.Release)
+	all := slices.Compact([]*api.Release{newest, target, active})
+	return slices.DeleteFunc(all, func(r *api.Release) bool { return r == nil })
+}
+
+// workingLogins returns the logins with which an app reaches a resource. Former passwords count only if the rack
+// replaces them for this app.
+func workingLogins(v *state.View, a *api.App, r *api.VolumeRecord, logins *api.Logins) *api.Logins {
+	if slices.Contains(slices.Collect(v.PasswordsFor(a)), r) {
+		return logins
+	}
+	return &api.Logins{Old: logins.Old, New: logins.New}
+}
+
+// hasLogin reports whether the variables of any of the releases contain one of the passwords.
+func (s *Server) hasLogin(all []*api.Release, logins *api.Logins) (bool, error) {
+	for _, release := range all {
+		env, err := s.releases.Values(release)
+		if err != nil {
+			return false, err
+		}
+		if slices.ContainsFunc(slices.Collect(maps.Values(env)), logins.In) {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // renewInfo gives the description of a resource its present password, and the image that runs.

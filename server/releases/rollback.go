@@ -3,6 +3,7 @@ package releases
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 
@@ -16,11 +17,8 @@ func (mk *Maker) RolledBack(
 	v *state.View, a *api.App, old *api.Release, codeOnly bool, id api.ReleaseID, author string,
 ) (*api.Release, error) {
 	description := fmt.Sprintf("rollback to %s (v%d)", old.ID, old.Number)
-	switch {
-	case !codeOnly && len(v.NewerShared(a, old.ID)) > 0: // shared values never go back
-		return mk.CompileAgain(old, id, author, description)
-	case !codeOnly:
-		return mk.Again(old, id, author, description, old.Services)
+	if !codeOnly {
+		return mk.withOldVariables(v, a, old, id, author, description)
 	}
 	active, ok := v.Release(a.Release)
 	if !ok {
@@ -48,6 +46,25 @@ func (mk *Maker) RolledBack(
 		return nil, err
 	}
 	return r, mk.CheckLinks(v, a, r)
+}
+
+// withOldVariables returns a new release with the build and the variables of an old one. Shared values and the
+// passwords of resources never go back.
+func (mk *Maker) withOldVariables(
+	v *state.View, a *api.App, old *api.Release, id api.ReleaseID, author, description string,
+) (*api.Release, error) {
+	env, err := mk.Env(old)
+	if err != nil {
+		return nil, err
+	}
+	renewed, err := mk.renewPasswords(v, a, old, env)
+	if err != nil {
+		return nil, err
+	}
+	if maps.Equal(env, renewed) && len(v.NewerShared(a, old.ID)) == 0 {
+		return mk.Again(old, id, author, description, old.Services)
+	}
+	return mk.compileWith(old, renewed, id, author, description)
 }
 
 // Repeated returns the release that a rollback repeats, and whose room it may take whatever the quota says. It returns
@@ -98,6 +115,13 @@ func (mk *Maker) CompileAgain(old *api.Release, id api.ReleaseID, author, descri
 	if err != nil {
 		return nil, err
 	}
+	return mk.compileWith(old, env, id, author, description)
+}
+
+// compileWith returns a new release with the build of an old one, and an environment.
+func (mk *Maker) compileWith(
+	old *api.Release, env map[string]string, id api.ReleaseID, author, description string,
+) (*api.Release, error) {
 	r, err := mk.Compile(Draft{
 		ID: id, App: old.App, Build: old.Build, Manifest: old.Manifest, Author: author,
 		Description: description,
