@@ -145,8 +145,8 @@ func (a *Agent) writers(ctx context.Context, path string) (out []writer) {
 			w.size, w.inodes, _ = a.cfg.Disks.Layer(ctx, as.Process) // 0 while it has no container
 		}
 		if scratch {
-			size, _ := a.engine.ScratchUsage(ctx, &as) // what cannot be measured stops nobody
-			w.size += size
+			used, _ := a.engine.ScratchUsage(ctx, &as) // what cannot be measured stops nobody
+			w.size += used.Size
 		}
 		out = append(out, w)
 	}

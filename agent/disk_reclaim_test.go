@@ -263,3 +263,22 @@ func TestFreeingLeavesWhatCannotBeRebuilt(t *testing.T) {
 		reports(kept...)
 	})
 }
+
+func TestANodeCountsTheFilesOfEachApp(t *testing.T) {
+	onFakeDisk(t, diskState{usedInodes: 990}, func(t *testing.T, a *Agent, _ *fakeDisk) {
+		for _, name := range []string{"web/data/a", "web/data/b", "web/cache/c"} {
+			file := filepath.Join(a.cfg.Dir, "volumes/shop", name)
+			if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, nil, 0o600)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		usage, err := a.diskUsage(t.Context(), diskquery.Owners{"shop/web": {Kind: api.DiskVolumes, App: "shop"}})
+		if err != nil || len(usage) != 1 || usage[0].Inodes != 1000 || usage[0].FreeInodes != 10 {
+			t.Fatalf("%+v, %v", usage, err)
+		}
+		counted := func(u api.DiskUse) bool { return u.App == "shop" && u.Kind == api.DiskVolumes && u.Inodes == 5 }
+		if !slices.ContainsFunc(usage[0].Uses, counted) {
+			t.Errorf("two directories and three files are reported as %+v", usage[0].Uses)
+		}
+	})
+}

@@ -57,7 +57,8 @@ func (a *Agent) diskUsage(ctx context.Context, owners diskquery.Owners) ([]api.D
 			a.log.Warn("disk usage is incomplete", "path", f.path, "err", err)
 		}
 		usage = append(usage, api.DiskUsage{Machine: a.cfg.Node.Name, Path: f.path, ID: f.ID, Size: f.Size,
-			Free: f.Free, Uses: sumUses(append(uses, s.usesOn(&f, owners)...))})
+			Free: f.Free, Inodes: f.inodes, FreeInodes: f.freeInodes,
+			Uses: sumUses(append(uses, s.usesOn(&f, owners)...))})
 	}
 	return usage, nil
 }
@@ -65,18 +66,19 @@ func (a *Agent) diskUsage(ctx context.Context, owners diskquery.Owners) ([]api.D
 // diskSurvey has the sizes that can only be found by reading every directory. The node never deletes this data for lack
 // of space, so it measures it only when a server asks.
 type diskSurvey struct {
-	volumes map[string]api.Bytes // by DIRECTORY/SERVICE/NAME
-	layers  []api.DiskUse        // beside the images
-	own     []api.DiskUse        // in the node's directory
-	disks   []fileSystem         // as they were at the time
+	volumes map[string]containers.Usage // by DIRECTORY/SERVICE/NAME
+	layers  []api.DiskUse               // beside the images
+	own     []api.DiskUse               // in the node's directory
+	disks   []fileSystem                // as they were at the time
 	expires time.Time
 }
 
 // holdsFor reports whether a survey, which may be nil, can be used again: it is recent for what it cost, and the free
-// space has hardly changed.
+// space and inodes have hardly changed.
 func (s *diskSurvey) holdsFor(disks []fileSystem, now time.Time) bool {
 	return s != nil && now.Before(s.expires) && slices.EqualFunc(s.disks, disks, func(x, y fileSystem) bool {
-		return max(x.Free-y.Free, y.Free-x.Free) < x.At(space.Full)/10
+		return max(x.Free-y.Free, y.Free-x.Free) < x.At(space.Full)/10 &&
+			max(x.freeInodes-y.freeInodes, y.freeInodes-x.freeInodes) <= x.inodes/100
 	})
 }
 
@@ -88,9 +90,9 @@ func (s *diskSurvey) usesOn(f *fileSystem, owners diskquery.Owners) (uses []api.
 		uses = append(uses, s.layers...)
 	}
 	if f.holds(api.DiskVolumes) {
-		for dir, size := range s.volumes {
+		for dir, u := range s.volumes {
 			owner := owners.Of(dir)
-			uses = append(uses, api.DiskUse{Kind: owner.Kind, App: owner.App, Size: size})
+			uses = append(uses, api.DiskUse{Kind: owner.Kind, App: owner.App, Size: u.Size, Inodes: u.Inodes})
 		}
 	}
 	return uses
@@ -102,8 +104,8 @@ func (a *Agent) surveyDisks(ctx context.Context, disks []fileSystem) (*diskSurve
 	s := &diskSurvey{disks: disks, volumes: volumes}
 	strays, err := sizesBelow(ctx, string(a.strays.store), "*")
 	failed = errors.Join(failed, err)
-	for app, size := range strays {
-		s.own = append(s.own, api.DiskUse{Kind: api.DiskContainers, App: api.AppName(app), Size: size})
+	for app, u := range strays {
+		s.own = append(s.own, containersUse(api.AppName(app), u))
 	}
 	for _, path := range append([]string{filepath.Join(a.cfg.Dir, storeFile)}, a.cfg.Disks.RackFiles...) {
 		size, err := containers.DiskUsage(ctx, path)
@@ -111,11 +113,11 @@ func (a *Agent) surveyDisks(ctx context.Context, disks []fileSystem) (*diskSurve
 		s.own = append(s.own, api.DiskUse{Kind: api.DiskRack, Size: size})
 	}
 	for _, as := range a.Assignments() {
-		size, _ := a.engine.ScratchUsage(ctx, &as) // one process must not be able to spoil the whole answer
-		s.own = append(s.own, api.DiskUse{Kind: api.DiskContainers, App: as.App, Size: size})
+		u, _ := a.engine.ScratchUsage(ctx, &as) // one process must not be able to spoil the whole answer
+		s.own = append(s.own, containersUse(as.App, u))
 		if a.cfg.Disks.Layer != nil {
-			size, _, _ = a.cfg.Disks.Layer(ctx, as.Process) // 0 while it has no container
-			s.layers = append(s.layers, api.DiskUse{Kind: api.DiskContainers, App: as.App, Size: size})
+			u.Size, u.Inodes, _ = a.cfg.Disks.Layer(ctx, as.Process) // 0 while it has no container
+			s.layers = append(s.layers, containersUse(as.App, u))
 		}
 	}
 	if ctx.Err() != nil {
@@ -128,19 +130,23 @@ func (a *Agent) surveyDisks(ctx context.Context, disks []fileSystem) (*diskSurve
 	return s, nil
 }
 
+func containersUse(app api.AppName, u containers.Usage) api.DiskUse {
+	return api.DiskUse{Kind: api.DiskContainers, App: app, Size: u.Size, Inodes: u.Inodes}
+}
+
 // sizesBelow measures everything in a directory that matches a pattern. After an error, some sizes are too small.
-func sizesBelow(ctx context.Context, dir, pattern string) (map[string]api.Bytes, error) {
+func sizesBelow(ctx context.Context, dir, pattern string) (map[string]containers.Usage, error) {
 	names, failed := fs.Glob(os.DirFS(dir), pattern)
-	sizes := map[string]api.Bytes{}
+	sizes := map[string]containers.Usage{}
 	for _, name := range names {
-		size, err := containers.DiskUsage(ctx, filepath.Join(dir, name))
+		size, err := containers.Measure(ctx, filepath.Join(dir, name))
 		failed = errors.Join(failed, err)
 		sizes[name] = size
 	}
 	return sizes, failed
 }
 
-// sumUses returns one use for each kind and app that takes any space, sorted by both.
+// sumUses returns one use for each kind and app that takes any space or inodes, sorted by both.
 func sumUses(uses []api.DiskUse) []api.DiskUse {
 	order := func(x, y api.DiskUse) int { return cmp.Or(cmp.Compare(x.Kind, y.Kind), cmp.Compare(x.App, y.App)) }
 	sums := []api.DiskUse{}
@@ -148,7 +154,8 @@ func sumUses(uses []api.DiskUse) []api.DiskUse {
 		if last := len(sums) - 1; last >= 0 && order(sums[last], u) == 0 {
 			sums[last].Size += u.Size
 			sums[last].Reclaimable += u.Reclaimable
-		} else if u.Size > 0 {
+			sums[last].Inodes += u.Inodes
+		} else if u.Size > 0 || u.Inodes > 0 {
 			sums = append(sums, u)
 		}
 	}

@@ -38,6 +38,8 @@ type DiskUse struct {
 	Reclaimable Bytes `json:"reclaimable,omitempty"`
 	// OnlyCopy means that some of the reclaimable data cannot be rebuilt, and is not in the rack's bucket either.
 	OnlyCopy bool `json:"only_copy,omitempty"`
+	// Inodes is the number of files and directories. Nodes count them only for volumes and containers.
+	Inodes int64 `json:"inodes,omitempty"`
 }
 
 // DiskUsage describes one file system of a machine.
@@ -50,4 +52,7 @@ type DiskUsage struct {
 	Size Bytes     `json:"size"`
 	Free Bytes     `json:"free"`
 	Uses []DiskUse `json:"uses"`
+	// Inodes is how many files the file system can have; 0 if it has no such limit, or if no node has measured it.
+	Inodes     int64 `json:"inodes,omitempty"`
+	FreeInodes int64 `json:"free_inodes,omitempty"`
 }

@@ -33,8 +33,8 @@ func TestAProofGetsATemporaryVolume(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if size, err := c.ScratchUsage(t.Context(), a); size < api.MiB {
-			t.Errorf("it has written %s, %v", size, err)
+		if used, err := c.ScratchUsage(t.Context(), a); used.Size < api.MiB || used.Inodes == 0 {
+			t.Errorf("it has written %+v, %v", used, err)
 		}
 		if err := end(); err != nil {
 			t.Fatal(err)

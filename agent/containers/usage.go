@@ -28,8 +28,8 @@ func (c *Engine) VolumeUsage(ctx context.Context, a *api.Assignment) (api.Oversi
 	return fullest, nil
 }
 
-// ScratchUsage returns the disk space that the private directories of a process take.
-func (c *Engine) ScratchUsage(ctx context.Context, a *api.Assignment) (total api.Bytes, err error) {
+// ScratchUsage returns the disk space and the inodes that the private directories of a process take.
+func (c *Engine) ScratchUsage(ctx context.Context, a *api.Assignment) (total Usage, err error) {
 	var dirs []string
 	for _, m := range a.Spec.Mounts {
 		if !m.Memory && m.Share == "" {
@@ -42,11 +42,12 @@ func (c *Engine) ScratchUsage(ctx context.Context, a *api.Assignment) (total api
 		}
 	}
 	for _, dir := range dirs {
-		size, err := DiskUsage(ctx, dir)
+		u, err := Measure(ctx, dir)
 		if err != nil {
-			return 0, err
+			return Usage{}, err
 		}
-		total += size
+		total.Size += u.Size
+		total.Inodes += u.Inodes
 	}
 	return total, nil
 }

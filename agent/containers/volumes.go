@@ -35,8 +35,20 @@ func (c *Engine) Volumes(ctx context.Context, app string) ([]api.VolumeInfo, err
 	return list, nil
 }
 
-// DiskUsage returns the disk space that a directory uses. Files that disappear meanwhile are ignored.
-func DiskUsage(ctx context.Context, dir string) (size api.Bytes, err error) {
+// Usage is what some directories take of their file system. A file with several names counts once for each.
+type Usage struct {
+	Size   api.Bytes
+	Inodes int64
+}
+
+// DiskUsage returns the disk space that a directory uses.
+func DiskUsage(ctx context.Context, dir string) (api.Bytes, error) {
+	u, err := Measure(ctx, dir)
+	return u.Size, err
+}
+
+// Measure returns the disk space and the inodes that a directory uses. Files that disappear meanwhile are ignored.
+func Measure(ctx context.Context, dir string) (u Usage, err error) {
 	err = filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -49,11 +61,12 @@ func DiskUsage(ctx context.Context, dir string) (size api.Bytes, err error) {
 			return ignoreGone(err)
 		}
 		if st, ok := info.Sys().(*syscall.Stat_t); ok {
-			size += api.Bytes(st.Blocks * 512)
+			u.Size += api.Bytes(st.Blocks * 512)
 		}
+		u.Inodes++
 		return nil
 	})
-	return size, err
+	return u, err
 }
 
 func ignoreGone(err error) error {

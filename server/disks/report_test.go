@@ -33,3 +33,15 @@ func TestAServerAndANodeAreMergedOnlyOnOneFileSystem(t *testing.T) {
 		t.Errorf("a server with its own disk: %+v", got)
 	}
 }
+
+func TestMergingKeepsTheInodes(t *testing.T) {
+	files := api.DiskUse{Kind: api.DiskVolumes, App: "shop", Inodes: 40} // empty files take no space
+	node := api.DiskUsage{ID: "a", Inodes: 100, FreeInodes: 1, Uses: []api.DiskUse{files, files}}
+	got := merge(statetest.New(t).View(), []api.MachineDisk{{Server: "s", DiskUsage: api.DiskUsage{ID: "a"}}},
+		[]api.MachineDisk{{Node: "n1", DiskUsage: node}})
+	files.Inodes = 80
+	if len(got) != 1 || got[0].Inodes != 100 || got[0].FreeInodes != 1 ||
+		!slices.Equal(got[0].Uses, []api.DiskUse{files}) {
+		t.Errorf("%+v", got)
+	}
+}

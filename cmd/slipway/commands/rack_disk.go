@@ -21,7 +21,8 @@ func (s CLI) rackDiskCommand() *cobra.Command {
 		Use: "disk", Short: "Show disk usage, or free up disk space",
 		Example: "  slipway rack disk\n  slipway rack disk --free\n  slipway rack disk --free --keep-deleted --yes",
 		Long: "Show each machine's disk usage by app and by kind of data. RECLAIMABLE is the\n" +
-			"amount that the rack may delete automatically when it needs the space.\n\n" +
+			"amount that the rack may delete automatically when it needs the space. If a disk\n" +
+			"is running out of inodes, a second table shows which apps have the most files.\n\n" +
 			"To free space now, pass --free. The command lists what it can delete and asks\n" +
 			"for confirmation: caches, garbage, deleted apps, and data that a restore or a\n" +
 			"move has replaced. This works even when a disk is completely full.\n\n" +
@@ -61,7 +62,39 @@ func (s CLI) rackDiskCommand() *cobra.Command {
 
 func diskName(d api.MachineDisk) string { return shell.OneLine(d.Machine + " (" + d.Path + ")") }
 
-func diskFill(d api.MachineDisk) string { return (&api.Disk{Size: d.Size, Free: d.Free}).String() }
+// diskFill says how much of a disk's space is used, and of its inodes too if they are running out.
+func diskFill(d api.MachineDisk) string {
+	fill := (&api.Disk{Size: d.Size, Free: d.Free}).String()
+	if shortOfInodes(d) {
+		fill += "; " + inodesOf(d).String()
+	}
+	return fill
+}
+
+func inodesOf(d api.MachineDisk) *api.Disk {
+	return &api.Disk{Inodes: d.Inodes, FreeInodes: d.FreeInodes}
+}
+
+// shortOfInodes reports whether so many inodes are used that slipway status warns about the disk.
+func shortOfInodes(d api.MachineDisk) bool { return inodesOf(d).Percent() >= 80 }
+
+// printInodes lists the volumes and containers of each app by the number of their files.
+func (s CLI) printInodes(d api.MachineDisk) error {
+	uses := slices.DeleteFunc(slices.Clone(d.Uses), func(u api.DiskUse) bool { return u.Inodes == 0 })
+	slices.SortStableFunc(uses, func(a, b api.DiskUse) int { return cmp.Compare(b.Inodes, a.Inodes) })
+	var rows [][]string
+	rest := d.Inodes - d.FreeInodes
+	for _, u := range uses {
+		rows = append(rows, []string{cmp.Or(string(u.App), "-"), string(u.Kind), fmt.Sprint(u.Inodes)})
+		rest -= u.Inodes
+	}
+	if rest > 0 {
+		rows = append(rows, []string{"-", "everything else", fmt.Sprint(rest)})
+	}
+	s.Say("")
+	s.Say("This disk is running out of inodes. Each file or directory uses one, however small it is.")
+	return s.Table([]string{"APP", "KIND", "INODES"}, rows)
+}
 
 func (s CLI) printDisks(report api.DiskReport) error {
 	for i, d := range report.Disks {
@@ -79,6 +112,11 @@ func (s CLI) printDisks(report api.DiskReport) error {
 		}
 		if err := s.Table([]string{"APP", "KIND", "SIZE", "RECLAIMABLE"}, rows); err != nil {
 			return err
+		}
+		if shortOfInodes(d) {
+			if err := s.printInodes(d); err != nil {
+				return err
+			}
 		}
 	}
 	s.warnUnmeasured(report)

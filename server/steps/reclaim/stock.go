@@ -106,8 +106,9 @@ func Sum(uses []api.DiskUse) []api.DiskUse {
 		if i, ok := places[key]; ok {
 			sums[i].Size += u.Size
 			sums[i].Reclaimable += u.Reclaimable
+			sums[i].Inodes += u.Inodes
 			sums[i].OnlyCopy = sums[i].OnlyCopy || u.OnlyCopy
-		} else if u.Size > 0 {
+		} else if u.Size > 0 || u.Inodes > 0 {
 			places[key] = len(sums)
 			sums = append(sums, u)
 		}
