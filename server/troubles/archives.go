@@ -29,7 +29,21 @@ func (s *search) archives(a *api.App) {
 		} else if t.State == "stalled" {
 			t.Evidence = append(t.Evidence, "the latest restorable time is "+stamp(latest))
 		}
+		if t.State == "stalled" {
+			s.blameDatabaseDisk(&t, r)
+		}
 		s.add(t)
+	}
+}
+
+// blameDatabaseDisk adds to a stalled archive that the database's own disk is full, if it is. The database may then
+// hang although it passes its health check, which does not write.
+func (s *search) blameDatabaseDisk(t *api.Trouble, r *api.VolumeRecord) {
+	s.blameDisk(t, r.Current.Node)
+	if t.Cause != "" {
+		t.Evidence = append(t.Evidence, "writes to "+r.Name()+" may hang or fail until that disk has free space")
+		t.Next = []string{diskCommand}
+		t.Advice = diskAdvice
 	}
 }
 

@@ -75,3 +75,14 @@ func TestAHookWaitsForItsRestorePoint(t *testing.T) {
 		t.Errorf("a restore point after the hook: %v, %+v", err, r.record().Archive.Marks)
 	}
 }
+
+func TestAStalledArchiveNamesTheFullDiskOfItsDatabase(t *testing.T) {
+	r := withData(t)
+	r.noteArchive(api.Archive{Stalled: &api.Setback{Since: r.Now(), Message: "no answer"}})
+	r.apply(reportDisk(api.DiskNearlyFull, api.GiB))
+	r.do("run 61s")
+	r.want("disk/n1 nearly-full", "archive/shop/db stalled")
+	r.apply(reportDisk(api.DiskFull, 0))
+	r.says(r.want("disk/n1 full", "archive/shop/db stalled < disk/n1")[1],
+		"the disk on node n1 is full", "writes to db may hang or fail", "slipway rack disk --free")
+}
