@@ -191,7 +191,7 @@ func settling(
 			return going(op, waitsFor(r.Name()+" is serving the imported data, and its base backup is being made"))
 		case course.Settled.IsZero():
 			op.Step, op.Steps, op.Doing = dataSteps, dataSteps, "starting "+r.Name()
-			return going(op, heldService(v, r.Key()))
+			return going(op, heldRestart(v, r.Key()))
 		case course.Reason == api.ReasonNotReady:
 			_, err := r.AwaitStart(false, api.StartMax)
 			return ended(op, course.Settled, false, err.Error(), course.Reason)
@@ -206,6 +206,20 @@ func settling(
 func heldService(v *state.View, k api.ServiceKey) *api.Blocker {
 	if s, ok := v.Service(k); ok && s.Waiting != "" {
 		return waitsFor(fmt.Sprintf("%s: %s", k.Service, s.Waiting))
+	}
+	return nil
+}
+
+// heldRestart is heldService for a service that restarts on other data. Waiting for the old copy to stop is a normal
+// part of that, unless the copy's node does not answer.
+func heldRestart(v *state.View, k api.ServiceKey) *api.Blocker {
+	if s, ok := v.Service(k); !ok || s.Reason != api.ReasonRestarts {
+		return heldService(v, k)
+	}
+	for p := range v.LiveOf(k) {
+		if n, ok := v.Node(p.Node); ok && n.Status != api.NodeReady {
+			return heldService(v, k)
+		}
 	}
 	return nil
 }
