@@ -132,6 +132,8 @@ func (s *Shell) LongStep(what string, do func(*Activity) (string, error)) error 
 	detail, err := do(a)
 	a.Show("")
 	switch {
+	case IsAbandoned(err): // the work has not failed, and the error says what becomes of it
+		fmt.Fprintln(s.Progress(), s.Paint(s.Progress(), Yellow, "stopped waiting"))
 	case err != nil:
 		fmt.Fprintln(s.Progress(), s.Paint(s.Progress(), Red, "FAILED"))
 	case detail != "":
