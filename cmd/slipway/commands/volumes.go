@@ -166,40 +166,6 @@ func (s CLI) giveUpCommand() *cobra.Command {
 	return c
 }
 
-func (s CLI) revertCommand() *cobra.Command {
-	yes, generation := false, int32(0)
-	c := s.NewCommand(shell.Command{
-		Use: "revert SERVICE|RESOURCE|ID", Short: "Undo a restore, upgrade or give-up", Args: shell.Between(1, 1),
-		Long: "Switch back to the data that a restore, upgrade or give-up replaced. The\n" +
-			"service restarts on the node that holds that generation of the volume, and a\n" +
-			"database also returns to the version that it had then. The current generation\n" +
-			"is kept for a day, so a second revert undoes the first.\n\n" +
-			"If there has been a restore, the default skips generations that a move left\n" +
-			"behind. To go back to one of those, pass --generation.",
-		Example: "  slipway volumes revert database\n  slipway volumes revert database --generation 2",
-		Run: func(ctx context.Context, args []string) error {
-			rack, v, err := s.findVolume(ctx, args[0], func(v *api.VolumeStatus) bool { return revertTo(v, generation) != nil })
-			if err != nil {
-				return err
-			}
-			g := revertTo(&v, generation)
-			if g == nil {
-				return noWayBack(&v, generation)
-			}
-			if !yes {
-				if err := s.Confirm(ctx, fmt.Sprintf("Restart %s of %s with generation %d of its data, on node %s, %s?",
-					ownerOf(&v), v.App, g.Number, g.NodeName, contentOf(g))); err != nil {
-					return err
-				}
-			}
-			return s.revert(ctx, rack, v, g)
-		},
-	})
-	c.Flags().Int32Var(&generation, "generation", 0, "generation to go back to (default: the previous one)")
-	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
-	return c
-}
-
 // revertTo returns the generation with a number, or the usual one for 0; nil if a revert cannot go there.
 func revertTo(v *api.VolumeStatus, number int32) *api.Generation {
 	if number == 0 {
@@ -238,29 +204,6 @@ func (s CLI) sayKept(v *api.VolumeStatus, name string) {
 		s.Say("The old data is kept on node %s for a day; to go back: %s", old.NodeName,
 			api.RevertCommand(v.App, name, old.Number))
 	}
-}
-
-// revert goes back to a generation, and waits until the service is ready on it if it was ready before.
-func (s CLI) revert(ctx context.Context, rack *client.Client, v api.VolumeStatus, g *api.Generation) error {
-	err := s.Step("Reverting "+v.Name(), func() (string, error) {
-		record, err := rack.RevertVolume(ctx, v.App, v.ID, g.Number)
-		if err != nil {
-			return "", err
-		}
-		began, wasReady := s.Now(), v.Ready || v.Resource != ""
-		v, err = s.awaitVolume(ctx, rack, &record, func(now *api.VolumeStatus) (bool, error) {
-			if now.Loss != nil {
-				return false, api.Errorf(api.CodeConflict, "%s%s", now.Loss.Cause, now.Undo())
-			}
-			return now.AwaitStart(now.Ready || !wasReady, s.Now().Sub(began))
-		})
-		return fmt.Sprintf("generation %d, on node %s, %s", g.Number, g.NodeName, contentOf(g)), err
-	})
-	if err != nil {
-		return err
-	}
-	s.adviseRackBackup()
-	return s.Print(v.VolumeRecord, shell.Nothing)
 }
 
 // adviseRackBackup follows a change of the generation in use.
