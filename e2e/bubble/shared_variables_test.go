@@ -138,3 +138,20 @@ func TestASharedVariableNamesTheOneThatBlocksIt(t *testing.T) {
 		r.fine()
 	})
 }
+
+func TestAnAppThatComesBackGetsTheNewSharedValue(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		r.types("slipway env shared set RELEASED=one")
+		succeeded(r, r.deploy("shop", bare(1, "")))
+		succeeded(r, r.set("shop", map[string]string{"VERSION": "@shared:RELEASED"}))
+		r.remove("shop")
+		r.types("slipway env shared set RELEASED=two")
+		r.types("slipway apps undelete shop")
+		r.awaitVariable("shop", "VERSION", "two")
+
+		r.types("slipway apps stop shop")
+		r.types("slipway env shared set RELEASED=three")
+		r.types("slipway apps start shop")
+		r.awaitVariable("shop", "VERSION", "three")
+	})
+}
