@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"testing"
 
+	"slipway/api"
 	"slipway/api/client"
 )
 
@@ -39,6 +40,72 @@ func TestConvoxKeepsValuesOfSeveralLines(t *testing.T) {
 			if status != http.StatusOK || err != nil || !maps.Equal(env, step.want) {
 				t.Errorf("%s: %d %s\n%q, %v", step.verb, status, text, env, err)
 			}
+		}
+	})
+}
+
+// envSet sends what `convox env set` sends, and returns the release. It checks that this is the only new one.
+func (c *convox) envSet(form url.Values) string {
+	c.r.t.Helper()
+	before, err := c.r.Releases(c.r.ctx, "shop")
+	c.r.must(nil, err)
+	c.expect(ask{row: "POST /apps/{app}/releases", path: "/apps/shop/releases", form: form,
+		want: `"id":"(R[A-Z]{10})"`, learn: "made"})
+	after, err := c.r.Releases(c.r.ctx, "shop")
+	c.r.must(nil, err)
+	if len(after) != len(before)+1 || string(after[0].ID) != c.known["made"] {
+		c.r.t.Errorf("%v has created %d releases, and the newest is %s, not %s", form, len(after)-len(before),
+			after[0].ID, c.known["made"])
+	}
+	return c.known["made"]
+}
+
+// TestConvoxEnvSetDeploysTheNewestBuild: a pipeline builds, sets a variable and promotes that release. The app then
+// runs the new code, but never the build of a test.
+func TestConvoxEnvSetDeploysTheNewestBuild(t *testing.T) {
+	code := func(name string) string {
+		return "environment: [SHA=none, CODE=" + name + "]\nservices:\n  web: {image: shop, port: 3000, health: /check}\n"
+	}
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		c := newConvox(r)
+		defer c.http.CloseIdleConnections()
+		build, test := api.BuildOptions{}, api.BuildOptions{Development: true}
+		first := r.deploy("shop", code("first"))
+		succeeded(r, first)
+		for _, step := range []struct {
+			name   string
+			before func()
+			parent api.ReleaseID
+			want   string
+		}{
+			{"build", func() { r.build("shop", code("built"), build) }, "", "built"},
+			{"test", func() { r.build("shop", code("tested"), test) }, "", "built"},
+			{"build-and-test", func() {
+				r.build("shop", code("again"), build)
+				r.build("shop", code("tested"), test)
+			}, "", "again"},
+			{"build-and-env", func() {
+				r.build("shop", code("twice"), build)
+				c.program().envSet(url.Values{"env": {"SHA=early"}})
+			}, "", "twice"},
+			{"parent", func() { r.build("shop", code("passed"), build) }, first.Release, "first"},
+			{"start", func() { succeeded(r, r.deployWith("shop", code("started"), test)) }, "", "started"},
+		} {
+			step.before()
+			form := url.Values{"env": {"SHA=" + step.name}}
+			if step.parent != "" {
+				form.Set("parent-release", string(step.parent))
+			}
+			succeeded(r, r.promote("shop", c.program().envSet(form)))
+			if got, sha := r.variable("shop", "CODE"), r.variable("shop", "SHA"); got != step.want || sha != step.name {
+				t.Errorf("after %s, the app runs %s with SHA=%s, want %s", step.name, got, sha, step.want)
+			}
+		}
+
+		r.build("shop", code("waiting"), build)
+		succeeded(r, r.set("shop", map[string]string{"SHA": "native"}))
+		if got := r.variable("shop", "CODE"); got != "started" {
+			t.Errorf("a variable that was set through the rack's own API has deployed the build %s", got)
 		}
 	})
 }

@@ -16,6 +16,9 @@ import (
 // newestParent is the parent that a caller names to start from the newest release, whichever is active.
 const newestParent = "newest"
 
+// newestBuildParent is like newestParent, but passes over the builds of tests. The Convox API uses it.
+const newestBuildParent = "newest-build"
+
 // envPlan is the effect of a changed environment on the existing releases. The new release has the build that was
 // deployed last, so that a changed variable never starts code that nobody promoted. If a newer release waits to be
 // promoted, it gets the change too, in a new release that becomes the newest one.
@@ -35,6 +38,8 @@ func (s *Server) planEnv(v *state.View, a *api.App, base *api.Release, r *pb.Set
 	build, env, origin := base, base, ""
 	switch r.GetParent() {
 	case newestParent:
+	case newestBuildParent:
+		build = newestToDeploy(v, base, deployed)
 	case "":
 		if any {
 			build = deployed
@@ -62,12 +67,28 @@ func (s *Server) planEnv(v *state.View, a *api.App, base *api.Release, r *pb.Set
 	active, ok := v.Release(a.Release)
 	newer := base.ID != "" && (!ok || base.Number > active.Number)
 	succeeded := env.ID == base.ID && build.Build == base.Build // the new release itself replaces base
-	if newer && !succeeded && r.GetBuild() == "" {
+	choseBuild := r.GetBuild() != "" || r.GetParent() == newestBuildParent
+	if newer && !succeeded && !choseBuild {
 		if err := next.setPending(s, base, r); err != nil {
 			return next, err
 		}
 	}
 	return next, next.release.SetBuild(v, a, r.GetBuild())
+}
+
+// newestToDeploy returns the newest release up to base whose build is meant to be deployed, or base if there is none.
+// A development build counts only if it is that of deployed, which may be nil.
+func newestToDeploy(v *state.View, base, deployed *api.Release) *api.Release {
+	for r := range v.Releases(base.App) {
+		b, ok := v.Build(r.Build)
+		if !ok || r.Number > base.Number {
+			continue
+		}
+		if !b.Options.Development || deployed != nil && deployed.Build == b.ID {
+			return r
+		}
+	}
+	return base
 }
 
 // setPending records the release that still waits to be promoted.

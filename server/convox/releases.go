@@ -23,7 +23,7 @@ func releaseRoutes() []route {
 		},
 		{
 			method: "POST", path: "/apps/{app}/releases",
-			summary: "Create a release with another environment or build; by default, it has the build that was deployed last",
+			summary: "Create a release with another environment or build; by default, it has the newest build",
 			right:   rightDeploy,
 			calls:   []string{"SetEnv", "GetEnv", "GetRelease", "ListReleases"},
 			params: []param{
@@ -97,9 +97,7 @@ func (c *call) release(r api.ReleaseInfo) error {
 	return c.json(out, nil)
 }
 
-// createRelease creates a release with a new environment, a new build, or both, as in a rollback to an older release.
-// Clients create a release with one request and promote it with another, and this request does not show whether the
-// second will follow. So a new environment always gets the build that is deployed.
+// createRelease creates one release with a new environment, a new build, or both, as in a rollback to an older release.
 func createRelease(c *call) error {
 	change := client.EnvChange{Build: api.BuildID(c.text("build")), Parent: c.text("parent-release")}
 	if text, given := arg[string](c, "env"); given {
@@ -107,16 +105,39 @@ func createRelease(c *call) error {
 			return err
 		}
 	}
-	r, err := c.rack.SetEnv(c, c.app(), change)
+	r, err := c.setEnv(change)
 	if api.CodeOf(err) == api.CodeNotFound && len(change.Unset) > 0 { // someone else has just removed it
 		if err := c.changeEnv(&change, c.text("env")); err != nil {
 			return err
 		}
-		r, err = c.rack.SetEnv(c, c.app(), change)
+		r, err = c.setEnv(change)
 	}
 	if err != nil {
 		return err
 	}
 	c.conn.recordCreated(r.ID)
 	return c.release(r)
+}
+
+// setEnv creates the release for a change. Unless the client names a build or a parent, it gets the newest build, as in
+// Convox: pipelines build first, then set a variable, and promote that release.
+func (c *call) setEnv(change client.EnvChange) (api.ReleaseInfo, error) {
+	if change.Build != "" {
+		return c.rack.SetEnv(c, c.app(), change)
+	}
+	if change.Parent != "" {
+		parent, err := c.rack.Release(c, c.app(), change.Parent)
+		if err != nil {
+			return api.ReleaseInfo{}, err
+		}
+		change.Build = parent.Build // so that the rack adds no second release for a build that is not promoted yet
+		return c.rack.SetEnv(c, c.app(), change)
+	}
+	change.Parent = client.NewestBuild
+	r, err := c.rack.SetEnv(c, c.app(), change)
+	if api.CodeOf(err) == api.CodeNotFound { // during an upgrade, the leader may not know this parent yet
+		change.Parent = ""
+		return c.rack.SetEnv(c, c.app(), change)
+	}
+	return r, err
 }
