@@ -57,34 +57,36 @@ func resourceRoutes() []route {
 
 func (c *call) resource() api.ResourceName { return api.ResourceName(c.text("name")) }
 
-// isCache reports whether an app can start with an empty resource of a type.
-func isCache(r api.ResourceInfo) bool {
-	return slices.ContainsFunc(engines.All(), func(e *engines.Engine) bool {
-		return e.Cache && strings.HasSuffix(r.Type, e.Type) // also elasticache-redis
+// hasNoDump reports whether an app's export leaves out the data of a resource: that of a cache without a dump, of an
+// external resource, or of one that is no database. A database that cannot be dumped right now is an error instead.
+func hasNoDump(r api.ResourceInfo) bool {
+	isDatabase := slices.ContainsFunc(engines.All(), func(e *engines.Engine) bool {
+		return !e.Cache && len(e.Tools().Export) > 0 && strings.HasSuffix(r.Type, e.Type) // also rds-postgres
 	})
+	return len(r.Export) == 0 && (!isDatabase || r.Status == "elsewhere")
 }
 
 // exportResource sends a dump. `apps export` asks for that of every resource, and gives up at the first error. So it
-// gets an empty one for a cache that has none. Whoever asks for that cache alone gets the error.
+// gets an empty one for a resource that has none, such as a bucket. Whoever asks for that resource alone gets the error.
 func exportResource(c *call) error {
 	if c.conn.listedResources() {
 		r, err := c.rack.Resource(c, c.app(), c.resource())
 		if err != nil {
 			return err
 		}
-		if isCache(r) && len(r.Export) == 0 {
+		if hasNoDump(r) {
 			return c.stream(func(io.Writer) error { return nil })
 		}
 	}
 	return c.stream(func(w io.Writer) error { return c.rack.Export(c, c.app(), c.resource(), w) })
 }
 
-// importResource loads a dump. `apps import` also sends the empty one of a cache that has none, on any connection.
+// importResource loads a dump. `apps import` also sends the empty one of a resource that has none, on any connection.
 func importResource(c *call) error {
 	dump := bufio.NewReader(c.r.Body)
 	if _, err := dump.Peek(1); errors.Is(err, io.EOF) {
 		r, err := c.rack.Resource(c, c.app(), c.resource())
-		if err != nil || isCache(r) && len(r.Import) == 0 {
+		if err != nil || hasNoDump(r) {
 			return c.ok(err)
 		}
 	} else if err != nil {
