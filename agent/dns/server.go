@@ -185,6 +185,9 @@ func (s *Server) answer(q *dns.Msg, asker netip.Addr) *dns.Msg {
 	}
 	name := strings.ToLower(q.Question[0].Name)
 	t := s.table.Load()
+	if own, ok := s.fromConvox(name); ok && t != nil && t.has(strings.TrimSuffix(own, "."+s.zone)) {
+		name = own
+	}
 	if addr, ok := reversed(name); ok {
 		return s.reverse(q, t, t.behind(addr, asker))
 	}
@@ -220,6 +223,14 @@ func (s *Server) answer(q *dns.Msg, asker netip.Addr) *dns.Msg {
 		m.Ns = []dns.RR{s.soa(s.zone)}
 	}
 	return m
+}
+
+// fromConvox converts an internal name of Convox v2, SERVICE.APP.RACK.convox, to the same name in the zone. The rack
+// answers only for services that it has: during a migration, the others may still run on a Convox rack of that name.
+func (s *Server) fromConvox(name string) (own string, ok bool) {
+	rack, _, _ := strings.Cut(s.zone, ".")
+	key, ok := strings.CutSuffix(name, "."+rack+".convox.")
+	return key + "." + s.zone, ok
 }
 
 // soa returns the SOA record. It limits how long the absence of a name may be cached.

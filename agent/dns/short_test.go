@@ -130,3 +130,20 @@ func TestVerdictsOutliveTheNameServers(t *testing.T) {
 		t.Errorf("%d verdicts for one name", len(s.internet.names))
 	}
 }
+
+// TestNamesOfConvoxV2: the rack answers for its own services, and leaves the others to a Convox rack that may have them.
+func TestNamesOfConvoxV2(t *testing.T) {
+	s := rackWith("api.shop", "example.com")
+	for name, want := range map[string]bool{
+		"api.shop.dev.convox": true, "API.Shop.dev.convox": true, "example.com.dev.convox": true,
+		"web.shop.dev.convox": false, "api.shop.other.convox": false, "rack.dev.convox": false, "dev.convox": false,
+	} {
+		m := s.answer(new(dns.Msg).SetQuestion(name+".", dns.TypeA), netip.Addr{})
+		if got := m != nil; got != want || got && (len(m.Answer) != 1 || m.Answer[0].Header().Name != name+".") {
+			t.Errorf("%s: answered by the rack: %v, want %v\n%v", name, got, want, m)
+		}
+	}
+	if name, ok := s.serviceName("api.shop.dev.convox."); !ok || name != "api.shop" {
+		t.Errorf("the name would not wake its service: %q, %v", name, ok)
+	}
+}

@@ -72,6 +72,9 @@ func (d *Secondary) awaitName(ctx context.Context, name string) bool {
 
 // serviceName returns "service.app" if a name has one of the forms that stand for it, whether or not that exists.
 func (s *Server) serviceName(name string) (string, bool) {
+	if own, ok := s.fromConvox(name); ok {
+		name = own
+	}
 	key, below := strings.CutSuffix(name, "."+s.zone)
 	switch dots := strings.Count(key, "."); {
 	case !below:
