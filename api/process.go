@@ -210,6 +210,8 @@ type RunSpec struct {
 	Attached bool          `json:"attached,omitempty"`
 	Timeout  time.Duration `json:"timeout"`
 	Author   string        `json:"author,omitempty"`
+	// AwaitsFiles makes the command wait until slipway start has synced its files into the process; see SyncGatePath.
+	AwaitsFiles bool `json:"awaits_files,omitempty" since:"15"`
 	// Purge is the directory that a KindPurge removes, relative to the directory of all volumes. Such a process
 	// belongs to no app.
 	Purge string `json:"purge,omitempty" since:"3"`

@@ -129,13 +129,18 @@ type ProcessInfo struct {
 	// OOM means that the kernel ended the process because of its memory limit.
 	OOM     bool   `json:"oom,omitempty"`
 	Message string `json:"message,omitempty"`
-	// Hint says what to check if a process that has not passed its health check yet listens on other addresses.
+	// Hint says what to check if a process that has not passed its health check yet listens on other addresses, or if
+	// a one-off uses a resource that does not run yet.
 	Hint string `json:"hint,omitempty"`
 	// Used is its last measured usage, and Asked what is reserved for it.
 	Used  *Load   `json:"used,omitempty"`
 	Asked *Amount `json:"asked,omitempty"`
 	// Variables reports whether the process has variables of its own, in addition to those of the release.
 	Variables bool `json:"variables,omitempty"`
+	// AwaitsFiles reports whether the process is a one-off that gets the files of slipway start before its command runs.
+	AwaitsFiles bool `json:"awaits_files,omitempty"`
+	// RepeatedAs is the process that has taken over, because the node of this one could not run it; "" for none.
+	RepeatedAs ProcessID `json:"repeated_as,omitempty"`
 	// Paused is the pause that keeps new requests from the process, without its page.
 	Paused *Pause `json:"paused,omitempty"`
 	// Labels are those of its service in its release; nil for none.

@@ -128,6 +128,8 @@ type Spec struct {
 	Users userns.Range
 	// Init runs a small init process as PID 1 to reap orphans, if the engine has one.
 	Init bool
+	// AwaitsFiles holds the command back behind the program at api.SyncGatePath.
+	AwaitsFiles bool
 
 	// Log is where the output is stored.
 	Log Log

@@ -34,7 +34,7 @@ func setProcess(s *runtime.Spec, a *api.Assignment) {
 	}
 	switch {
 	case a.Run != nil:
-		s.TTY, s.Attach = a.Run.TTY, a.Run.Attached
+		s.TTY, s.Attach, s.AwaitsFiles = a.Run.TTY, a.Run.Attached, a.Run.AwaitsFiles
 		s.Size = runtime.Size{Rows: uint16(a.Run.Rows), Cols: uint16(a.Run.Cols)}
 	case spec.TTY:
 		s.TTY, s.Size = true, terminalSize

@@ -19,9 +19,29 @@ import (
 func (c *Client) Develop(
 	ctx context.Context, app api.AppName, created bool, end <-chan struct{}, see func(args map[string]string) error,
 ) error {
+	return c.DevelopWith(ctx, app, DevelopOptions{Created: created}, end, see)
+}
+
+// DevelopOptions describe a development session.
+type DevelopOptions struct {
+	// Created means that the app was created for the session.
+	Created bool
+	// SyncsRuns means that the caller syncs files into each one-off with ProcessInfo.AwaitsFiles, and then lets its
+	// command start. A rack before version 0.6 has no such one-offs.
+	SyncsRuns bool
+}
+
+// DevelopWith is Develop with options.
+func (c *Client) DevelopWith(
+	ctx context.Context, app api.AppName, o DevelopOptions, end <-chan struct{}, see func(args map[string]string) error,
+) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stream, err := c.open(ctx, &pb.Open{Kind: "develop", App: string(app), Query: pb.Marshal(created), Stdin: true})
+	open := &pb.Open{Kind: "develop", App: string(app), Query: pb.Marshal(o.Created), Stdin: true}
+	if o.SyncsRuns {
+		open.Path = api.SyncGatePath
+	}
+	stream, err := c.open(ctx, open)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,8 @@
 // at the end of its input. It imports only the standard library and runtime/logfmt, and uses about 3 MiB of memory.
 // Goroutines: one per stream.
 //
-// As the only small static program on a node, it has two more uses, inside containers. "sliplog nofile SOFT HARD
+// As the only small static program on a node, it has three more uses, inside containers. "sliplog nofile SOFT HARD
 // COMMAND..." runs a command with a limit of open files; see limiterPath in runtime/containerd. "sliplog probe" is the
-// program of the probe container; see agent/hostprobe.
+// program of the probe container; see agent/hostprobe. "sliplog await COMMAND..." runs a command after "sliplog
+// synced" has run in the same container; see api.SyncGatePath.
 package main

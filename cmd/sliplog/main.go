@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/signal"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -31,6 +32,16 @@ func main() {
 		err := execLimited(os.Args[2], os.Args[3], os.Args[4:])
 		fmt.Fprintln(os.Stderr, "the command cannot be run:", err)
 		os.Exit(127)
+	}
+	if len(os.Args) > 2 && os.Args[1] == "await" {
+		runWhenSynced(os.Args[2:])
+	}
+	if len(os.Args) > 1 && os.Args[1] == "synced" {
+		if err := reportSynced(syncedFile, strings.Join(os.Args[2:], " ")); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		return
 	}
 	if len(os.Args) == 2 && os.Args[1] == "probe" {
 		time.AfterFunc(probeMax, func() { os.Exit(1) })

@@ -8,6 +8,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/e2e/awsfake"
 )
 
 // develop works on an app as `slipway start` does: it deploys a build for development. end ends the session; leave only
@@ -127,6 +128,88 @@ func TestDataOfDevelopersStays(t *testing.T) {
 				t.Fatalf("day %d: %v\n%s", day, err, r.picture())
 			}
 			time.Sleep(time.Hour) // virtual
+		}
+	})
+}
+
+// TestASessionCreatesNothingAtAWS: an app for development has its resources in the rack, whether the session has
+// created it or not, and whatever the account's default is.
+func TestASessionCreatesNothingAtAWS(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		byDefault := account
+		byDefault.Default = true
+		r.must(r.SetAWS(r.ctx, byDefault, awsfake.SecretKey))
+		resources := []string{"db: {type: rds-postgres}", "queue: {type: redis}"}
+		session := func(app api.AppName, want string) {
+			t.Helper()
+			end, _ := r.developWith(app, atAWS(resources...))
+			r.placesAre(app, want)
+			succeeded(r, r.set(app, map[string]string{"VERSION": want}))
+			r.placesAre(app, want)
+			r.must(nil, end())
+		}
+		session("new", "db rack, queue rack")
+		r.must(r.CreateApp(r.ctx, "kept"))
+		session("kept", "db rack, queue rack")
+		resources = append(resources, "cache: {type: elasticache-redis}")
+		session("kept", "db rack, queue rack, cache rack")
+
+		r.fails(api.CodeConflict, "resource jobs would be created at AWS")(r.CreateBuild(r.ctx, "kept", client.Build{
+			Manifest: atAWS(append(resources, "jobs: {type: sqs}")...), ManifestFile: "convox.yml",
+			Options: api.BuildOptions{Development: true, Args: map[string]string{"SLIPWAY_START": "nothing"}},
+		}))
+		if names := r.cloud.Names(); len(names) > 0 {
+			t.Errorf("AWS has %v", names)
+		}
+	})
+}
+
+// TestASessionLeavesResourcesAtAWS: a deployed app keeps using what it has there, and only a deployment adds to that.
+func TestASessionLeavesResourcesAtAWS(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		r.must(r.SetAWS(r.ctx, account, awsfake.SecretKey))
+		const db, later = "db: {type: rds-postgres}", "later: {type: rds-postgres}"
+		live := r.deploy("shop", atAWS(db))
+		succeeded(r, live)
+		url, created := r.variable("shop", "DB_URL"), r.cloud.Created()
+		end, _ := r.developWith("shop", atAWS(db, "queue: {type: redis}"))
+		r.placesAre("shop", "db aws, queue rack")
+		r.fails(api.CodeConflict, "slipway start -a shop-dev")(r.CreateBuild(r.ctx, "shop", client.Build{
+			Manifest: atAWS(db, later), ManifestFile: "convox.yml",
+			Options: api.BuildOptions{Development: true, Args: map[string]string{"SLIPWAY_START": string(live.Release)}},
+		}))
+		r.must(nil, end())
+		if got := r.variable("shop", "DB_URL"); got != url || r.cloud.Created() != created {
+			t.Errorf("after the session, the app uses %s, and AWS has %v", got, r.cloud.Names())
+		}
+		succeeded(r, r.deploy("shop", atAWS(db, later)))
+		r.mentions("the new database", r.idAtAWS("later"), "slipway-shop")
+	})
+}
+
+// TestRunsAwaitFilesOnlyFromAClientThatSendsThem: nobody would start their commands otherwise.
+func TestRunsAwaitFilesOnlyFromAClientThatSendsThem(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		awaits := func(release string) bool {
+			p, err := r.Run(r.ctx, "shop", client.Run{Service: "web", Command: []string{"exit", "0"}, Release: release, Detach: true})
+			r.must(p, err)
+			return p.AwaitsFiles
+		}
+		_, leave := r.develop("shop")
+		defer leave()
+		if awaits("") {
+			t.Error("a one-off waits for a client that does not sync")
+		}
+		ctx, cancel := context.WithCancel(r.ctx)
+		go r.DevelopWith(ctx, "shop", client.DevelopOptions{SyncsRuns: true}, nil, func(map[string]string) error { return nil })
+		time.Sleep(time.Second) // virtual
+		if !awaits("") || awaits("v1") {
+			t.Error("a one-off must wait for its files, unless it names a release")
+		}
+		cancel()
+		time.Sleep(time.Second) // virtual
+		if awaits("") {
+			t.Error("a one-off waits for a client that has left")
 		}
 	})
 }

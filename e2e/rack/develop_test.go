@@ -1,6 +1,7 @@
 package rack
 
 import (
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -90,6 +91,22 @@ func TestStart(t *testing.T) {
 	serves("four") // from the new image
 	write("more.html", "more")
 	says("more.html in step")
+	// A one-off has what was added, changed and deleted from its start, unless it names a release.
+	write("index.html", "five")
+	script := "#!/bin/sh\ncat /www/index.html /www/more.html\ntest ! -e /www/hello.sh\n"
+	if err := errors.Join(os.Remove(filepath.Join(dir, "hello.sh")),
+		os.WriteFile(filepath.Join(dir, "migrate"), []byte(script), 0o755)); err != nil {
+		t.Fatal(err)
+	}
+	serves("five")
+	if got := r.Must("run", "web", "-a", "hello", "--", "/www/migrate"); got != "fivemore" {
+		t.Errorf("a one-off prints %q", got)
+	}
+	r.Must("run", "web", "--detach", "--wait", "-a", "hello", "--", "/www/migrate")
+	release := string(r.live("hello")[0].Release)
+	if got := r.Must("run", "web", "--release", release, "-a", "hello", "--", "cat", "/www/index.html"); got != "four" {
+		t.Errorf("a one-off of the release prints %q", got)
+	}
 	stop(syscall.SIGINT)
 	if _, err := r.App(t.Context(), "hello"); api.CodeOf(err) != api.CodeNotFound {
 		t.Errorf("after the end, the app is there: %v", err)

@@ -51,6 +51,9 @@ func (e *Engine) options(s *runtime.Spec, image description) ([]oci.SpecOpts, er
 	if s.TTY {
 		c.Env = runtime.MergeEnv([]string{"TERM=xterm"}, c.Env)
 	}
+	if s.AwaitsFiles {
+		c.Args = append([]string{api.SyncGatePath, "await"}, c.Args...)
+	}
 	if s.Init && e.cfg.Init != "" {
 		c.Args = append([]string{initPath, "--"}, c.Args...)
 	}
@@ -276,6 +279,9 @@ func (e *Engine) mounts(s *runtime.Spec) oci.SpecOpts {
 	}
 	if s.Init && e.cfg.Init != "" {
 		bind(e.cfg.Init, initPath, "ro", "nosuid", "nodev")
+	}
+	if s.AwaitsFiles {
+		bind(e.cfg.Sliplog, api.SyncGatePath, "ro", "nosuid", "nodev")
 	}
 	slices.SortStableFunc(list, func(a, b specs.Mount) int {
 		return strings.Count(a.Destination, "/") - strings.Count(b.Destination, "/")

@@ -28,6 +28,10 @@ func (s *Server) developSession(stream grpc.BidiStreamingServer[pb.Frame, pb.Fra
 	to := s.develop.Before(v, a, created)
 	leave := s.develop.Clients.Enter(a.Name, to, s.cfg.Now)
 	defer leave()
+	if open.Path == api.SyncGatePath {
+		defer s.develop.Syncers.Forget(a.Name)
+		defer s.develop.Syncers.Enter(a.Name, to, s.cfg.Now)()
+	}
 	args := map[string]string{develop.Argument: to}
 	if err := stream.Send(&pb.Frame{Kind: &pb.Frame_Answer{Answer: pb.Marshal(args)}}); err != nil {
 		return err

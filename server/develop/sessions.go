@@ -22,6 +22,8 @@ type Sessions struct {
 	End func(ctx context.Context, app api.AppName) error
 	// Clients has the connected clients. The call that serves a session enters its client here.
 	Clients term.Presences
+	// Syncers has those of them that sync their files into one-offs.
+	Syncers term.Presences
 }
 
 // Argument is the build argument that says what the app returns to: a release, or one of the words below.
@@ -83,6 +85,12 @@ func (s *Sessions) ArgumentOf(b *api.Build, ok bool) (to string, started bool) {
 	secrets, err := s.Secrets.Build(b)
 	to = secrets.Args[Argument]
 	return to, err == nil && to != ""
+}
+
+// SyncsRuns reports whether a client is connected that syncs its files into the one-offs of an app.
+func (s *Sessions) SyncsRuns(v *state.View, app api.AppName) bool {
+	_, _, here := s.Syncers.Of(app)
+	return here && v.Format() >= state.FormatV06
 }
 
 // Deploys reports whether the deployment in progress is one of a developer.

@@ -28,11 +28,11 @@ type presence struct {
 }
 
 // enter creates the app if necessary, and tells the rack that somebody works on it.
-func (s CLI) enter(ctx context.Context, rack *client.Client, app api.AppName, yes bool) (*presence, error) {
+func (s CLI) enter(ctx context.Context, rack *client.Client, app api.AppName, f startFlags) (*presence, error) {
 	before, err := rack.App(ctx, app)
 	created := api.CodeOf(err) == api.CodeNotFound
 	if err == nil {
-		err = s.confirm(ctx, rack, before, yes)
+		err = s.confirm(ctx, rack, before, f.yes)
 	}
 	if err != nil && !created {
 		return nil, err
@@ -43,9 +43,10 @@ func (s CLI) enter(ctx context.Context, rack *client.Client, app api.AppName, ye
 	lasting, stop := context.WithCancel(context.WithoutCancel(ctx)) // it outlives Ctrl-C
 	p := &presence{app: app, end: make(chan struct{}), stop: stop, ended: make(chan struct{})}
 	entered := make(chan struct{})
+	o := client.DevelopOptions{Created: created, SyncsRuns: !f.noSync}
 	go func() {
 		defer close(p.ended)
-		p.err = s.stay(lasting, rack, p, created, sync.OnceFunc(func() { close(entered) }))
+		p.err = s.stay(lasting, rack, p, o, sync.OnceFunc(func() { close(entered) }))
 	}()
 	select {
 	case <-entered:
@@ -64,11 +65,11 @@ func (s CLI) enter(ctx context.Context, rack *client.Client, app api.AppName, ye
 
 // stay keeps the session with the rack open. If the connection was lost for so long that the rack has ended the app, it
 // returns an error.
-func (s CLI) stay(ctx context.Context, rack *client.Client, p *presence, created bool, entered func()) error {
+func (s CLI) stay(ctx context.Context, rack *client.Client, p *presence, o client.DevelopOptions, entered func()) error {
 	known := false
 	for {
 		err := s.Retry(ctx, known, func(heard func()) error {
-			return rack.Develop(ctx, p.app, created, p.end, func(args map[string]string) error {
+			return rack.DevelopWith(ctx, p.app, o, p.end, func(args map[string]string) error {
 				heard()
 				var list []string
 				for name, value := range args {

@@ -26,11 +26,14 @@ func (s *session) refresh(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	running := map[api.ProcessID]*follower{}
+	running, runs := map[api.ProcessID]*follower{}, map[api.ProcessID]bool{}
 	s.stranger = nil
 	for _, p := range list {
-		if p.Kind != api.KindService || p.Started.IsZero() || !p.Ended.IsZero() {
+		if p.Kind != api.KindService && !p.AwaitsFiles || p.Started.IsZero() || !p.Ended.IsZero() {
 			continue
+		}
+		if p.AwaitsFiles {
+			runs[p.ID] = s.runs[p.ID]
 		}
 		f, ok := s.followers[p.ID]
 		if !ok {
@@ -45,7 +48,7 @@ func (s *session) refresh(ctx context.Context) error {
 				p.Service, p.Release)
 		}
 	}
-	s.followers, s.outdated = running, false
+	s.followers, s.runs, s.outdated = running, runs, false
 	return nil
 }
 

@@ -34,8 +34,9 @@ type session struct {
 	builds    []*build // newest last
 	deployed  *build   // the last one that was
 	followers map[api.ProcessID]*follower
-	outdated  bool  // processes may have started or ended since the followers were made
-	stranger  error // about a process that has none, because it is from a build that somebody else has deployed
+	runs      map[api.ProcessID]bool // the one-offs that await files, and whether they have been told to start
+	outdated  bool                   // processes may have started or ended since the followers were made
+	stranger  error                  // about a process that has none, because it is from a build that somebody else has deployed
 	releases  map[api.ReleaseID]api.BuildID
 	forwarded map[port]bool
 	told      map[string]bool          // problems that were printed
@@ -214,6 +215,9 @@ func (s *session) apply(ctx context.Context, changes []fileChange) error {
 		f.pending = mergeChanges(append(f.pending, changes...))
 	}
 	unknown := s.refresh(ctx)
+	if unknown == nil {
+		unknown = s.startRuns(ctx)
+	}
 	why := s.builds[len(s.builds)-1].plan.rebuild(changes)
 	if s.failed && len(changes) > 0 {
 		why = changes[0].path()

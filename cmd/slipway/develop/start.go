@@ -100,7 +100,7 @@ func (s CLI) start(ctx context.Context, f startFlags) error {
 		defer done()
 		remotes = append(remotes, r)
 	}
-	l, err := s.enter(ctx, rack, app, f.yes)
+	l, err := s.enter(ctx, rack, app, f)
 	if err != nil {
 		return err
 	}
