@@ -91,6 +91,7 @@ func TestStart(t *testing.T) {
 	serves("four") // from the new image
 	write("more.html", "more")
 	says("more.html in step")
+	r.calm("hello")
 	// A one-off has what was added, changed and deleted from its start, unless it names a release.
 	write("index.html", "five")
 	script := "#!/bin/sh\ncat /www/index.html /www/more.html\ntest ! -e /www/hello.sh\n"

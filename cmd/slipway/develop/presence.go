@@ -65,7 +65,9 @@ func (s CLI) enter(ctx context.Context, rack *client.Client, app api.AppName, f 
 
 // stay keeps the session with the rack open. If the connection was lost for so long that the rack has ended the app, it
 // returns an error.
-func (s CLI) stay(ctx context.Context, rack *client.Client, p *presence, o client.DevelopOptions, entered func()) error {
+func (s CLI) stay(
+	ctx context.Context, rack *client.Client, p *presence, o client.DevelopOptions, entered func(),
+) error {
 	known := false
 	for {
 		err := s.Retry(ctx, known, func(heard func()) error {

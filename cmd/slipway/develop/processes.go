@@ -26,14 +26,14 @@ func (s *session) refresh(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	running, runs := map[api.ProcessID]*follower{}, map[api.ProcessID]bool{}
+	running, runs := map[api.ProcessID]*follower{}, map[api.ProcessID]oneOff{}
 	s.stranger = nil
 	for _, p := range list {
 		if p.Kind != api.KindService && !p.AwaitsFiles || p.Started.IsZero() || !p.Ended.IsZero() {
 			continue
 		}
 		if p.AwaitsFiles {
-			runs[p.ID] = s.runs[p.ID]
+			runs[p.ID] = oneOff{service: p.Service, started: s.runs[p.ID].started}
 		}
 		f, ok := s.followers[p.ID]
 		if !ok {

@@ -11,29 +11,45 @@ import (
 	"slipway/cmd/slipway/shell"
 )
 
+// oneOff is a process of slipway run whose command waits for its files.
+type oneOff struct {
+	service api.ServiceName
+	started bool // it has been told to go on
+}
+
 // startRuns syncs the changed files into each new one-off, and lets its command start.
 func (s *session) startRuns(ctx context.Context) error {
 	var problems []error
-	for id, started := range s.runs {
-		if started {
+	for id, run := range s.runs {
+		if run.started {
 			continue
 		}
-		err := s.openGate(ctx, id, s.syncRun(ctx, id))
+		err := s.openGate(ctx, id, s.syncRun(ctx, id, run.service))
 		switch code := api.CodeOf(err); {
-		case err == nil, code == api.CodeConflict, code == api.CodeNotFound: // a short command may have ended already
-			s.runs[id] = true
-		default:
+		case api.HasReason(err, api.ReasonCannotRun):
+			s.sayOnce(fmt.Sprintf("process %s has started without your changes, because its node is too old; upgrade it", id))
+		case err != nil && code != api.CodeConflict && code != api.CodeNotFound: // a short command may have ended already
 			problems = append(problems, fmt.Errorf("start the command of process %s: %w", id, err))
+			continue
 		}
+		run.started = true
+		s.runs[id] = run
 	}
 	return errors.Join(problems...)
 }
 
-// syncRun sends a one-off what has changed since the build of its image. One that was not built here gets nothing.
-func (s *session) syncRun(ctx context.Context, id api.ProcessID) error {
-	f, ok := s.followers[id]
-	if !ok {
+// syncRun sends a one-off what has changed since the build of its image. It fails if that cannot bring the one-off up
+// to date.
+func (s *session) syncRun(ctx context.Context, id api.ProcessID, service api.ServiceName) error {
+	f, followed := s.followers[id]
+	newest := s.builds[len(s.builds)-1].plan.imageOf(service)
+	switch {
+	case newest == nil: // its image has none of the files
 		return nil
+	case s.again != "", s.building && (!followed || f.image != newest):
+		return errors.New("a new build is in progress")
+	case !followed:
+		return errors.New("the active release was not built by this slipway start")
 	}
 	ctx, cancel := context.WithTimeout(ctx, sendMax)
 	defer cancel()

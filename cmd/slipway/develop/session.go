@@ -34,13 +34,14 @@ type session struct {
 	builds    []*build // newest last
 	deployed  *build   // the last one that was
 	followers map[api.ProcessID]*follower
-	runs      map[api.ProcessID]bool // the one-offs that await files, and whether they have been told to start
-	outdated  bool                   // processes may have started or ended since the followers were made
-	stranger  error                  // about a process that has none, because it is from a build that somebody else has deployed
+	outdated  bool  // processes may have started or ended since the followers were made
+	stranger  error // about a process that has none, because it is from a build that somebody else has deployed
 	releases  map[api.ReleaseID]api.BuildID
 	forwarded map[port]bool
 	told      map[string]bool          // problems that were printed
 	touched   map[api.ServiceName]bool // whose processes got files
+
+	runs map[api.ProcessID]oneOff // those that get files before their command starts
 
 	building bool
 	live     bool          // a build was deployed
