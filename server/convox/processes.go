@@ -1,6 +1,7 @@
 package convox
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -60,13 +61,17 @@ func processRoutes() []route {
 					doc: "1000 is one core; what the service asks for by default"},
 				{name: "Memory", in: inHeader, kind: kindNumber, least: 1, most: 64 << 20,
 					doc: "MB; what the service asks for by default"},
+				{name: "Memory-Limit", in: inHeader, kind: kindNumber, least: 1, most: 64 << 20,
+					doc: "MB; the process reserves all of it"},
+				{name: "Use-Service-Volume", in: inHeader, kind: kindBool,
+					doc: "ignored: the process always has the volumes of its service"},
 			}, terminal, unsupportedRunParams()),
 			answer: shapes.Process{}, serve: runProcess,
 		},
 		{
 			method: socketMethod, path: "/apps/{app}/processes/{pid}/exec",
 			summary: "Run a command in a running process, or in one of a service", right: rightDeploy,
-			calls: []string{"Session"}, params: append([]param{
+			calls: []string{"Session", "GetProcess"}, params: append([]param{
 				command,
 				{name: "Tty", in: inHeader, kind: kindBool, doc: "give the command a terminal; true by default"},
 				{name: "Entrypoint", in: inHeader, kind: kindBool, doc: "run the command through the entrypoint of the image"},
@@ -92,11 +97,10 @@ func processRoutes() []route {
 // unsupportedRunParams returns the unsupported headers of a run, which would override settings of its service.
 func unsupportedRunParams() (out []param) {
 	const why = "you can set the command, CPU and memory of a run; the rest comes from the service"
-	for _, name := range []string{"Cpu-Limit", "Environment", "Gpu", "Gpu-Vendor", "Image", "Memory-Limit",
-		"Node-Labels", "Volumes"} {
+	for _, name := range []string{"Cpu-Limit", "Environment", "Gpu", "Gpu-Vendor", "Image", "Node-Labels", "Volumes"} {
 		out = append(out, param{name: name, in: inHeader, unsupported: true, doc: why})
 	}
-	for _, name := range []string{"Privileged", "System-Critical", "Use-Service-Volume"} {
+	for _, name := range []string{"Privileged", "System-Critical"} {
 		out = append(out, param{name: name, in: inHeader, kind: kindBool, unsupported: true, doc: why})
 	}
 	return out
@@ -128,11 +132,26 @@ func runProcess(c *call) error {
 	if err != nil {
 		return err
 	}
+	memory, err := c.memory()
+	if err != nil {
+		return err
+	}
 	p, err := c.rack.Run(c, c.app(), client.Run{
 		Service: c.service(), Command: words, Release: c.text("Release"), Detach: true, Timeout: runMax,
-		CPU: api.MilliCPU(c.number("Cpu", 0)), Memory: api.Bytes(c.number("Memory", 0)) * api.MiB,
+		CPU: api.MilliCPU(c.number("Cpu", 0)), Memory: memory,
 	})
 	return c.json(shapes.ProcessOf(p), err)
+}
+
+// memory returns the memory of a one-off, which is both its reservation and its limit; 0 means that of the service.
+func (c *call) memory() (api.Bytes, error) {
+	request := c.number("Memory", 0)
+	limit := c.number("Memory-Limit", request)
+	if limit < request {
+		return 0, api.Errorf(api.CodeInvalid, "the memory limit of %d MB is below the %d MB to reserve; "+
+			"raise --memory-limit, or lower --memory", limit, request)
+	}
+	return api.Bytes(limit) * api.MiB, nil
 }
 
 // execute runs a command and sends its exit status at the end of the stream. Only the node reports an exit status: if
@@ -154,6 +173,17 @@ func execute(c *call) error {
 	if err != nil {
 		return err
 	}
+	if code != 0 {
+		c.sendHint()
+	}
 	c.socket.exit(code)
 	return nil
+}
+
+// sendHint tells the user why a command in a one-off may have failed, if the rack knows a likely cause.
+func (c *call) sendHint() {
+	p, err := c.rack.Process(c, c.app(), c.process())
+	if err == nil && p.Kind == api.KindRun && p.Hint != "" { // after an error, the exit code has to be enough
+		fmt.Fprintf(c.socket, "hint: %s\r\n", p.Hint)
+	}
 }

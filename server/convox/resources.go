@@ -67,7 +67,7 @@ func hasNoDump(r api.ResourceInfo) bool {
 }
 
 // exportResource sends a dump. `apps export` asks for that of every resource, and gives up at the first error. So it
-// gets an empty one for a resource that has none, such as a bucket. Whoever asks for that resource alone gets the error.
+// gets an empty one for a resource that has none, such as a bucket. Whoever asks for it alone gets the error.
 func exportResource(c *call) error {
 	if c.conn.listedResources() {
 		r, err := c.rack.Resource(c, c.app(), c.resource())

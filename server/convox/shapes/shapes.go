@@ -142,6 +142,7 @@ type Process struct {
 	App      string    `json:"app"`
 	Command  string    `json:"command"`
 	CPU      float64   `json:"cpu"`
+	ExitCode *int      `json:"exit-code,omitempty"`
 	Host     string    `json:"host"`
 	Image    string    `json:"image"`
 	Instance string    `json:"instance"` // the node
@@ -164,7 +165,17 @@ func ProcessOf(p api.ProcessInfo) Process {
 		ID: ProcessID(p.Service, p.ID), App: string(p.App), Command: p.Command, Host: p.Addr, Instance: p.Node,
 		Name: string(p.Service), Ports: []string{},
 		Release: string(p.Release), Service: string(p.Service), Started: started, Status: processStatus(p.Status),
+		ExitCode: exitCode(p),
 	}
+}
+
+// exitCode returns the exit code of a process, or nil if it has none. Many programs exit with 0 when they are told to
+// stop, which a script must not take for success.
+func exitCode(p api.ProcessInfo) *int {
+	if p.Exit != nil && *p.Exit == 0 && p.Status != "complete" {
+		return nil
+	}
+	return p.Exit
 }
 
 // ProcessID returns the ID of a process for clients of Convox. It begins with the service, because scripts search
