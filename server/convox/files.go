@@ -4,14 +4,13 @@ import (
 	"archive/tar"
 	"bytes"
 	"cmp"
-	"errors"
 	"io"
-	"strconv"
 	"strings"
 
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/internal/panics"
+	"slipway/internal/tarextra"
 	"slipway/server/convox/shapes"
 )
 
@@ -69,7 +68,7 @@ func (c *call) copyOut(to io.Writer) error {
 		copied <- err
 		write.CloseWithError(err)
 	}()
-	err := rewrite(to, read, wholePath(c.text("file")))
+	err := tarextra.Rewrite(to, read, wholePath(c.text("file")))
 	if err == nil {
 		_, err = io.Copy(io.Discard, read) // until the rack says that all was copied
 	}
@@ -104,7 +103,7 @@ func removeFiles(c *call) error {
 }
 
 func copyIn(c *call) error {
-	change, err := parseTarOptions(c.text("tar-extra"))
+	change, err := tarextra.Parse(c.text("tar-extra"))
 	if err != nil {
 		return err
 	}
@@ -113,64 +112,9 @@ func copyIn(c *call) error {
 		read, write := io.Pipe()
 		defer read.Close()
 		go func() { // ends with its reader
-			write.CloseWithError(panics.Catch(c, func() error { return rewrite(write, c.r.Body, change) }))
+			write.CloseWithError(panics.Catch(c, func() error { return tarextra.Rewrite(write, c.r.Body, change) }))
 		}()
 		archive = read
 	}
 	return c.ok(c.rack.CopyIn(c, c.app(), c.place("/"), archive))
-}
-
-// parseTarOptions parses the options of tar that Convox accepts. The result changes an entry, and returns false if it
-// must not be unpacked. It is nil if the options change nothing: files always get the owner of the process, whatever
-// the archive says.
-func parseTarOptions(text string) (func(h *tar.Header) bool, error) {
-	strip, mask := 0, int64(0)
-	for option := range strings.SplitSeq(text, ",") {
-		value, isStrip := strings.CutPrefix(option, "--strip-components=")
-		n, err := strconv.Atoi(value)
-		switch {
-		case isStrip && err == nil && n >= 0:
-			strip = n
-		case option == "--no-same-permissions":
-			mask = 0o022
-		case option != "" && option != "--no-same-owner":
-			return nil, api.Errorf(api.CodeInvalid,
-				"parameter tar-extra: %q is none of --strip-components=N, --no-same-permissions and --no-same-owner", clip(option))
-		}
-	}
-	if strip == 0 && mask == 0 {
-		return nil, nil
-	}
-	return func(h *tar.Header) bool {
-		parts := strings.Split(strings.Trim(h.Name, "/"), "/")
-		if len(parts) <= strip {
-			return false
-		}
-		h.Name, h.Mode = strings.Join(parts[strip:], "/"), h.Mode&^mask
-		return true
-	}, nil
-}
-
-// rewrite copies a tar and changes its entries. It omits those for which change returns false.
-func rewrite(to io.Writer, from io.Reader, change func(h *tar.Header) bool) error {
-	in, out := tar.NewReader(from), tar.NewWriter(to)
-	for {
-		h, err := in.Next()
-		if errors.Is(err, io.EOF) {
-			return out.Close()
-		}
-		if err != nil {
-			return api.Errorf(api.CodeInvalid, "the archive cannot be unpacked: %w", err)
-		}
-		if !change(h) {
-			continue
-		}
-		h.PAXRecords, h.Format = nil, tar.FormatUnknown // the old records may contain the old name
-		if err := out.WriteHeader(h); err != nil {
-			return api.Errorf(api.CodeInvalid, "the archive cannot be unpacked: %s: %w", clip(h.Name), err)
-		}
-		if _, err := io.Copy(out, in); err != nil {
-			return api.Errorf(api.CodeInvalid, "the archive cannot be unpacked: %s: %w", clip(h.Name), err)
-		}
-	}
 }

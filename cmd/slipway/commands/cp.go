@@ -19,10 +19,12 @@ import (
 	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
 	"slipway/internal/source"
+	"slipway/internal/tarextra"
 )
 
 func (s CLI) cpCommand() *cobra.Command {
-	return s.NewCommand(shell.Command{
+	options := ""
+	c := s.NewCommand(shell.Command{
 		Use: "cp [PROCESS|SERVICE:]SOURCE [PROCESS|SERVICE:]TARGET", Short: "Copy files into and out of processes",
 		Long: "Copy a file or directory between this machine and a running process. If TARGET\n" +
 			"ends with a slash, the source is copied into that directory. Otherwise TARGET\n" +
@@ -34,13 +36,20 @@ func (s CLI) cpCommand() *cobra.Command {
 			if remoteFrom == remoteTo {
 				return shell.Usage("one of source and target must be in a process, as in web:/tmp, the other on this machine")
 			}
+			change, err := tarextra.Parse(options)
+			if err != nil {
+				return shell.Usage("%w", err)
+			}
+			if remoteFrom && options != "" {
+				return shell.Usage("--tar-extra applies only to copies into a process; leave it out")
+			}
 			rack, app, err := s.Open(ctx)
 			if err != nil {
 				return err
 			}
 			err = s.Step(fmt.Sprintf("Copying %s to %s", args[0], args[1]), func() (string, error) {
 				if remoteTo {
-					return "", copyIn(ctx, rack, app, args[0], to)
+					return "", copyIn(ctx, rack, app, args[0], to, change)
 				}
 				return "", copyOut(ctx, rack, app, from, args[1])
 			})
@@ -50,6 +59,9 @@ func (s CLI) cpCommand() *cobra.Command {
 			return s.Print(map[string]string{"from": args[0], "to": args[1]}, shell.Nothing)
 		},
 	})
+	c.Flags().StringVar(&options, "tar-extra", "",
+		"tar options, separated by commas: --strip-components=N, --no-same-permissions, --no-same-owner")
+	return c
 }
 
 // parsePlace parses "process:path". If there is a slash or a dot before the colon, it is a local path. On Windows, so
@@ -62,8 +74,12 @@ func parsePlace(arg string) (client.Place, bool) {
 	return client.Place{Process: api.ProcessID(name), Service: api.ServiceName(name), Path: file}, true
 }
 
-// copyIn copies a file or directory into a process.
-func copyIn(ctx context.Context, rack *client.Client, app api.AppName, source string, to client.Place) error {
+// copyIn copies a file or directory into a process. change is the result of tarextra.Parse. As in Convox, it applies to
+// the whole path in the process.
+func copyIn(
+	ctx context.Context, rack *client.Client, app api.AppName, source string, to client.Place,
+	change func(*tar.Header) bool,
+) error {
 	if !path.IsAbs(to.Path) {
 		return shell.Usage("the path in the process must be absolute, got %q", to.Path)
 	}
@@ -81,13 +97,27 @@ func copyIn(ctx context.Context, rack *client.Client, app api.AppName, source st
 	if to.Path = path.Dir(to.Path); to.Path == "" {
 		to.Path = "/"
 	}
+	if change != nil {
+		name, to.Path = path.Join(to.Path, name)[1:], "/"
+	}
+	send := func(r io.Reader) error { return rack.CopyIn(ctx, app, to, r) }
+	return piped(func(w io.Writer) error { return tarTree(w, source, name) }, func(r io.Reader) error {
+		if change == nil {
+			return send(r)
+		}
+		return piped(func(w io.Writer) error { return tarextra.Rewrite(w, r, change) }, send)
+	})
+}
+
+// piped passes what write writes to read, and returns the error of read. An error of write becomes that of the reader.
+func piped(write func(io.Writer) error, read func(io.Reader) error) error {
 	r, w := io.Pipe()
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		w.CloseWithError(tarTree(w, source, name))
+		w.CloseWithError(write(w))
 	}()
-	err := rack.CopyIn(ctx, app, to, r)
+	err := read(r)
 	r.Close()
 	<-ended
 	return err

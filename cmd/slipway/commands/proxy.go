@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"slices"
 	"strconv"
@@ -18,7 +19,8 @@ import (
 )
 
 func (s CLI) proxyCommand() *cobra.Command {
-	return s.NewCommand(shell.Command{
+	secure := false
+	c := s.NewCommand(shell.Command{
 		Use: "proxy [LOCAL:]PROCESS|SERVICE[.APP]:PORT...", Short: "Forward local ports to processes",
 		Long: "Forward local ports to TCP ports of running processes, including ports that are\n" +
 			"not reachable from outside the app. Press Ctrl-C to stop.\n\n" +
@@ -26,8 +28,13 @@ func (s CLI) proxyCommand() *cobra.Command {
 			"local port is the same as the remote port unless you set LOCAL. Use 0 to pick a\n" +
 			"free port.",
 		Example: "  slipway proxy web:3000\n  slipway proxy 15432:db:5432 0:web:3000\n  slipway proxy web.shop:3000",
-		Args:    shell.Between(1, -1), Run: s.proxy,
+		Args:    shell.Between(1, -1),
+		Run: func(ctx context.Context, args []string) error {
+			return s.proxyWith(ctx, args, secure)
+		},
 	})
+	c.Flags().BoolVarP(&secure, "tls", "t", false, "connect to the remote port with TLS, without verifying its certificate")
+	return c
 }
 
 // forward is a port of a process, and the local address that forwards to it.
@@ -38,10 +45,16 @@ type forward struct {
 	place  client.Place // within App
 	port   uint16
 	local  uint16
+	tls    bool
 }
 
 // proxy forwards connections from local ports to processes until it is interrupted.
 func (s CLI) proxy(ctx context.Context, args []string) error {
+	return s.proxyWith(ctx, args, false)
+}
+
+// proxyWith is proxy with the choice of TLS for the remote ports.
+func (s CLI) proxyWith(ctx context.Context, args []string, secure bool) error {
 	var all []*forward
 	for _, arg := range args {
 		f, err := parseForward(arg)
@@ -53,6 +66,7 @@ func (s CLI) proxy(ctx context.Context, args []string) error {
 				return err
 			}
 		}
+		f.tls = secure
 		all = append(all, f)
 	}
 	rack, err := s.Connect(ctx)
@@ -150,6 +164,12 @@ func (s CLI) showForwards(all []*forward) error {
 // serveForward accepts connections until the listener is closed, and then waits for the open ones. These are closed
 // when ctx ends.
 func (s CLI) serveForward(ctx context.Context, rack *client.Client, f *forward, l net.Listener) {
+	carry := func(ctx context.Context, in io.Reader, out io.Writer) error {
+		return rack.Proxy(ctx, f.App, f.place, f.port, in, out)
+	}
+	if f.tls {
+		carry = withTLS(carry)
+	}
 	var open sync.WaitGroup
 	defer open.Wait()
 	for {
@@ -160,8 +180,7 @@ func (s CLI) serveForward(ctx context.Context, rack *client.Client, f *forward, 
 		open.Go(func() {
 			defer conn.Close()
 			defer context.AfterFunc(ctx, func() { conn.Close() })()
-			if err := rack.Proxy(ctx, f.App, f.place, f.port, conn, conn); err != nil && ctx.Err() == nil &&
-				!errors.Is(err, net.ErrClosed) {
+			if err := carry(ctx, conn, conn); err != nil && ctx.Err() == nil && !errors.Is(err, net.ErrClosed) {
 				fmt.Fprintf(s.Err, "%s: %s\n", f.Target, shell.OneLine(err.Error()))
 			}
 		})

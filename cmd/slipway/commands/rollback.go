@@ -28,11 +28,13 @@ func (s CLI) rollbackCommand() *cobra.Command {
 			"example because you have since rotated an API key, pass --code-only.",
 		Example: "  slipway rollback\n  slipway rollback v3 --code-only", Args: shell.Between(0, 1),
 		Run: func(ctx context.Context, args []string) error {
+			s.Quiet = p.id
 			return s.rollback(ctx, shell.First(args), codeOnly, p)
 		},
 	})
 	c.Flags().BoolVarP(&p.Wait, "wait", "w", true, "wait for the deployment to finish")
 	c.Flags().BoolVar(&codeOnly, "code-only", false, codeOnlyUsage)
+	c.Flags().BoolVar(&p.id, "id", false, "print only the release ID to standard output")
 	s.addYesFlag(c)
 	return c
 }

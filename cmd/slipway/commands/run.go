@@ -19,6 +19,7 @@ import (
 func (s CLI) runCommand() *cobra.Command {
 	r := client.Run{}
 	timeout := shell.Period(time.Hour)
+	var f runFlags
 	c := s.NewCommand(shell.Command{
 		Use: "run SERVICE [-- COMMAND...]", Names: shell.ServiceNames,
 		Short: "Run a one-off command in a new container",
@@ -30,9 +31,13 @@ func (s CLI) runCommand() *cobra.Command {
 			"minute, the rack stops the process, unless you passed --detach.\n\n" +
 			"If you pass the whole command as one quoted string, it is split into words the\n" +
 			"same way as a command in a manifest.",
-		Example: "  slipway run web -- bin/migrate\n  slipway run web \"bin/migrate --all\"\n  slipway run web --release v3 -- sh\n  slipway run worker --detach -- bin/reindex",
+		Example: "  slipway run web -- bin/migrate\n  slipway run web \"bin/migrate --all\"\n  slipway run web --release v3 -- sh\n  slipway run worker --detach -- bin/reindex\n  slipway run web --detach --wait --memory 2048 -- bin/migrate",
 		Args:    shell.Between(1, -1),
 		Run: func(ctx context.Context, args []string) error {
+			if err := f.apply(&r); err != nil {
+				return err
+			}
+			s.Quiet = f.id
 			rack, app, err := s.Open(ctx)
 			if err != nil {
 				return err
@@ -42,7 +47,7 @@ func (s CLI) runCommand() *cobra.Command {
 				return err
 			}
 			if r.Detach {
-				return s.runDetached(ctx, rack, app, r)
+				return s.runDetached(ctx, rack, app, r, f.wait)
 			}
 			c := s.Console()
 			r.TTY, r.Size = c.TTY, c.Size
@@ -59,6 +64,9 @@ func (s CLI) runCommand() *cobra.Command {
 			if ended := (*shell.ExitError)(nil); errors.As(err, &ended) && ended.Code == KilledCode {
 				s.printKillReason(ctx, rack, app, p.ID)
 			}
+			if err != nil {
+				s.printHint(p)
+			}
 			return err
 		},
 	})
@@ -67,7 +75,39 @@ func (s CLI) runCommand() *cobra.Command {
 	c.Flags().StringVar(&r.Release, "release", "", "use this release instead of the active one")
 	c.Flags().VarP(&timeout, "timeout", "t",
 		"how long the process may run, and how long it may wait for a node; a plain number means seconds")
+	c.Flags().BoolVarP(&f.wait, "wait", "w", false, "with --detach, wait for the process and exit with its exit code")
+	c.Flags().BoolVar(&f.id, "id", false, "with --detach, print only the process ID to standard output")
+	c.Flags().IntVar(&f.cpu, "cpu", 0, "CPU to reserve; 1000 is one core (default: the same as the service)")
+	c.Flags().IntVar(&f.memory, "memory", 0, "memory to reserve, and its limit, in MiB (default: the same as the service)")
 	return c
+}
+
+// runFlags are the flags of run that are not fields of client.Run.
+type runFlags struct {
+	wait, id    bool
+	cpu, memory int
+}
+
+// memoryMost is the largest value of --memory, in MiB. It keeps the number of bytes from overflowing.
+const memoryMost = 64 << 20
+
+// apply checks the flags, and sets the size of the one-off.
+func (f runFlags) apply(r *client.Run) error {
+	if f.id && !r.Detach {
+		return shell.Usage("--id needs --detach, because the command's own output goes to standard output")
+	}
+	if f.memory < 0 || f.memory > memoryMost {
+		return shell.Usage("--memory must be a number of MiB up to %d, got %d", memoryMost, f.memory)
+	}
+	r.CPU, r.Memory = api.MilliCPU(f.cpu), api.Bytes(f.memory)*api.MiB
+	return nil
+}
+
+// printHint prints the likely cause for the failure of a one-off, if the rack knows one.
+func (s CLI) printHint(p api.ProcessInfo) {
+	if p.Hint != "" {
+		fmt.Fprintf(s.Err, "hint: %s\n", shell.Clean(p.Hint))
+	}
 }
 
 // KilledCode is the exit code of a process that was killed: 128 plus the number of SIGKILL.
@@ -101,7 +141,8 @@ func commandLine(args []string) ([]string, error) {
 	return words, nil
 }
 
-func (s CLI) runDetached(ctx context.Context, rack *client.Client, app api.AppName, r client.Run) error {
+// runDetached starts a one-off in the background. With wait, it ends with the one-off's exit code.
+func (s CLI) runDetached(ctx context.Context, rack *client.Client, app api.AppName, r client.Run, wait bool) error {
 	var p api.ProcessInfo
 	err := s.Step("Running detached process", func() (string, error) {
 		var err error
@@ -111,12 +152,63 @@ func (s CLI) runDetached(ctx context.Context, rack *client.Client, app api.AppNa
 	if err != nil {
 		return err
 	}
-	return s.Print(p, shell.Nothing)
+	if s.Quiet && !s.JSON {
+		if err := s.Println(string(p.ID)); err != nil {
+			return err
+		}
+	}
+	if !wait {
+		s.printHint(p)
+		return s.Print(p, shell.Nothing)
+	}
+	ended, err := s.awaitEnd(ctx, rack, app, p.ID)
+	if err != nil {
+		return err
+	}
+	if err := outcomeOf(ended); err != nil {
+		s.printHint(p)
+		return err
+	}
+	return s.Print(ended, shell.Nothing)
+}
+
+// awaitEnd waits until a detached one-off has ended, or the process that repeats it. If it gives up, the one-off
+// continues.
+func (s CLI) awaitEnd(
+	ctx context.Context, rack *client.Client, app api.AppName, id api.ProcessID,
+) (p api.ProcessInfo, err error) {
+	work := &shell.Work{What: "process " + string(id), Then: "the process continues",
+		Cancel: fmt.Sprintf("ps stop %s -a %s", id, app)}
+	err = s.Await(ctx, work, endEvery, func() (bool, error) {
+		var err error
+		p, err = rack.Process(ctx, app, id)
+		if p.RepeatedAs != "" {
+			id = p.RepeatedAs
+			return false, err
+		}
+		return err == nil && !p.Ended.IsZero(), err
+	})
+	return p, err
+}
+
+// outcomeOf returns nil if a one-off has done its work. Many programs exit with 0 when they are told to stop, so the
+// exit code alone does not show that.
+func outcomeOf(p api.ProcessInfo) error {
+	if p.Status == "complete" {
+		return nil
+	}
+	failed := fmt.Errorf("process %s %s: %s; see: slipway logs --process %s --since 0 -a %s",
+		p.ID, p.Status, shell.OneLine(p.Message), p.ID, p.App)
+	if p.Exit == nil || *p.Exit == 0 {
+		return failed
+	}
+	return &shell.ExitError{Code: *p.Exit, Err: failed}
 }
 
 // The polling interval and the timeouts for one-offs.
 const (
 	nodeEvery   = 200 * time.Millisecond
+	endEvery    = time.Second
 	reasonDelay = 2 * time.Second // before awaitNode prints the reason
 	stopTimeout = 5 * time.Second // to stop a process after an interrupt
 	reportMax   = 3 * time.Second // until the node reports why a process ended

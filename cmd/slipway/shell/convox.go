@@ -40,6 +40,7 @@ func NoopFlags() []noopFlag {
 		{"logs", "allow-previous", "", onlyTrue,
 			"the log includes processes that have ended; --previous=false leaves them out"},
 		{"run", "entrypoint", "e", onlyTrue, "commands always use the entrypoint of the service, or else of its image"},
+		{"run", "use-service-volume", "", onlyTrue, "commands always have the volumes of their service"},
 	}
 }
 
