@@ -13,12 +13,14 @@ const AttributeFormat = "agent.format"
 const AgentFormat = 12
 
 // NewestAgentFormat returns the AttributeFormat of this program. It rises only with a format that changes assignments.
-func NewestAgentFormat() int { return 14 }
+func NewestAgentFormat() int { return 15 }
 
 // Needs returns the format that an agent must understand to run the service as its manifest says; 0 if each agent can.
 // An older agent would ignore what it does not know, and run a process as another user or with another command.
 func (s *ServiceSpec) Needs() int {
 	switch {
+	case s.InitContainer.MountsVolumes():
+		return 15
 	case slices.ContainsFunc(s.Volumes, func(v Volume) bool { return v.Sync != "" }):
 		return 14
 	case slices.ContainsFunc(s.Volumes, func(v Volume) bool { return v.Seed != "" }):

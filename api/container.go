@@ -1,5 +1,7 @@
 package api
 
+import "slices"
+
 // File is a file or a directory in the container of a process. Its content may be secret, and is in ReleaseSecrets or
 // in an image instead. Either Config or Secret is set.
 type File struct {
@@ -35,6 +37,8 @@ type Mount struct {
 	// Share is a directory of an NFS server, "HOST:/DIRECTORY"; "" for an empty directory.
 	Share    string `json:"share,omitempty" since:"5"`
 	ReadOnly bool   `json:"read_only,omitempty" since:"5"`
+	// Volume gives an init container a volume of its service instead: the one whose Path this is.
+	Volume string `json:"volume,omitzero" since:"15"`
 }
 
 // InitContainer prepares each copy of a service before it starts. Its command is in ServiceSecrets.Moments.
@@ -43,6 +47,11 @@ type InitContainer struct {
 	Image  string  `json:"image,omitempty" since:"5"`
 	Files  []File  `json:"files,omitempty" since:"5"`
 	Mounts []Mount `json:"mounts,omitempty" since:"5"`
+}
+
+// MountsVolumes reports whether an init container mounts volumes of its service. c may be nil.
+func (c *InitContainer) MountsVolumes() bool {
+	return c != nil && slices.ContainsFunc(c.Mounts, func(m Mount) bool { return m.Volume != "" })
 }
 
 // InitImage returns the name of an init container's image among the images of a build. No service can have such a

@@ -378,6 +378,8 @@ type Volume struct {
 	// Sync is the path in the volume that receives Seed, and every later change of it; "." is the whole volume. If it
 	// is empty, only a new volume gets the files.
 	Sync string `json:"sync,omitzero" since:"14"`
+	// AnyUser lets every user write to a new volume, if the image has neither files nor another owner than root there.
+	AnyUser bool `json:"any_user,omitzero" since:"15"`
 }
 
 // Kept reports whether the contents of the volume survive the process.

@@ -142,6 +142,7 @@ func (c *Engine) Create(ctx context.Context, a *api.Assignment) (addr string, er
 	if err != nil {
 		return "", fmt.Errorf("create container of process %s: %w", a.Process, err)
 	}
+	c.openVolumes(a)
 	if err := c.limitVolumes(ctx, a); err != nil && c.Log != nil { // it is better to run without a limit
 		c.Log.Warn("storage is not a limit", "process", a.Process, "err", err)
 	}

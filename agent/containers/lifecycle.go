@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -50,6 +51,11 @@ func (c *Engine) Prepare(ctx context.Context, a *api.Assignment) (end runtime.Co
 // createInit creates the init container of a copy.
 func (c *Engine) createInit(ctx context.Context, a *api.Assignment) (err error) {
 	defer func() { err = errors.Join(err, c.unmountShares(a.Process)) }()
+	if a.Spec.InitContainer.MountsVolumes() {
+		if err := c.claimVolumes(ctx, a); err != nil {
+			return err
+		}
+	}
 	s, err := c.initSpec(ctx, a)
 	if err != nil {
 		return err
@@ -60,15 +66,43 @@ func (c *Engine) createInit(ctx context.Context, a *api.Assignment) (err error) 
 	if err := c.Runtime.Create(ctx, s); err != nil {
 		return fmt.Errorf("create init container of process %s: %w", a.Process, err)
 	}
+	if a.Spec.InitContainer.MountsVolumes() {
+		c.openVolumes(a)
+	}
 	return nil
+}
+
+// claimVolumes makes the checks of Create for an init container, which uses the volumes before the main container does.
+func (c *Engine) claimVolumes(ctx context.Context, a *api.Assignment) error {
+	if data := c.exclusive(a); data != "" {
+		if err := c.reservations.waitAndClaim(ctx, a.Process, data); err != nil {
+			return err
+		}
+	}
+	return c.expect(a)
+}
+
+// initMounts returns the volumes and the other directories of an init container.
+func initMounts(spec *api.ServiceSpec) (volumes []api.Volume, others []api.Mount) {
+	for _, m := range spec.InitContainer.Mounts {
+		i := slices.IndexFunc(spec.Volumes, func(v api.Volume) bool { return v.Path == m.Volume })
+		if i < 0 {
+			others = append(others, m)
+			continue
+		}
+		v := spec.Volumes[i]
+		v.Path, v.ReadOnly = m.Path, m.ReadOnly
+		volumes = append(volumes, v)
+	}
+	return volumes, others
 }
 
 // initSpec returns the spec of the init container: that of the service with another command, and perhaps another
 // image.
 func (c *Engine) initSpec(ctx context.Context, a *api.Assignment) (runtime.Spec, error) {
 	own, as := a.Spec.InitContainer, *a
-	as.Command, as.Grant, as.Spec.Volumes, as.Spec.Mounts, as.Spec.Files = a.Moments[api.MomentInit], nil,
-		nil, own.Mounts, own.Files
+	as.Command, as.Grant, as.Spec.Files = a.Moments[api.MomentInit], nil, own.Files
+	as.Spec.Volumes, as.Spec.Mounts = initMounts(&a.Spec)
 	as.Spec.TTY = false
 	if own.Image != "" {
 		as.Spec.OwnEntrypoint, as.Spec.User, as.Spec.WorkDir = false, "", "" // they are written for the other image

@@ -1,9 +1,11 @@
 package containers
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path"
@@ -79,4 +81,39 @@ func openSubdirectory(volume, sub string) (*os.File, error) {
 		return root.OpenFile(sub, os.O_RDONLY|unix.O_NONBLOCK, 0)
 	}
 	return root.OpenFile(sub, os.O_RDONLY|unix.O_DIRECTORY, 0)
+}
+
+// openVolumes does what api.Volume.AnyUser says, after the runtime has created the volumes. A failure does not keep the
+// process from starting, because it may not need that.
+func (c *Engine) openVolumes(a *api.Assignment) {
+	for _, v := range a.Spec.Volumes {
+		if !v.AnyUser {
+			continue
+		}
+		if err := ignoreGone(openToAll(c.pathOf(a, v), v.Sub)); err != nil && c.Log != nil {
+			c.Log.Warn("only root can write to a volume", "process", a.Process, "volume", v.Name, "err", err)
+		}
+	}
+}
+
+// openToAll lets every user write to a directory in a volume, if it is empty and still as the node has created it.
+func openToAll(volume, sub string) error {
+	root, err := os.OpenRoot(volume)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	dir, err := root.OpenFile(cmp.Or(sub, "."), os.O_RDONLY|unix.O_DIRECTORY, 0)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	info, err := dir.Stat()
+	if err != nil || info.Mode().Perm() != 0o755 || int(info.Sys().(*syscall.Stat_t).Uid) != os.Geteuid() {
+		return err
+	}
+	if _, err := dir.Readdirnames(1); !errors.Is(err, io.EOF) {
+		return err
+	}
+	return dir.Chmod(0o777)
 }

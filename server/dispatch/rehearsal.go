@@ -95,7 +95,7 @@ func readOnly(spec *api.ServiceSpec) {
 	shares := func(mounts []api.Mount) []api.Mount {
 		mounts = slices.Clone(mounts)
 		for i, m := range mounts {
-			mounts[i].ReadOnly = m.ReadOnly || m.Share != ""
+			mounts[i].ReadOnly = m.ReadOnly || m.Share != "" || m.Volume != ""
 		}
 		return mounts
 	}
