@@ -24,6 +24,7 @@ const (
 	formatDenylist    = 15 // routers refuse the clients on a denylist
 	formatNoRoutes    = 15 // routers can be kept from recording paths
 	formatLostAfter   = 15 // a job says how long to wait for a silent node
+	formatClaims      = 15 // awsEfs, claims and the like become volumes, and init containers mount volumes
 )
 
 // unsupported is what the format of a rack does not support yet.
@@ -32,7 +33,7 @@ type unsupported struct {
 
 	alerts, autoscaling, docker, files, balancers, order, places, sickness, sleep, standbys, users, values, watch bool
 
-	renames, frequentBackups bool
+	renames, frequentBackups, cloudVolumes bool
 }
 
 // unsupported combines Format with the deprecated options.
@@ -56,6 +57,7 @@ func (o Options) unsupported() unsupported {
 
 		renames:         before(formatRenames),
 		frequentBackups: before(formatBackups),
+		cloudVolumes:    before(formatClaims),
 	}
 }
 

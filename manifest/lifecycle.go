@@ -40,7 +40,7 @@ func (l *loader) initContainer(s *Service, n *tree.Node, m *Manifest) {
 		return
 	}
 	in := mounts.Paths{Owner: "the init container of service " + string(s.Spec.Name), Taken: map[string]bool{}}
-	init := &api.InitContainer{Image: image, Mounts: l.mounts.InitDirectories(&s.Spec, in, n.Get("volumeOptions"))}
+	init := &api.InitContainer{Image: image, Mounts: l.mounts.InitDirectories(&s.Spec, in, s.node)}
 	init.Files = l.configFiles(in, n.Get("configMounts"), m)
 	for _, f := range s.Spec.Files {
 		if f.Secret != "" && !in.Taken[f.Path] {

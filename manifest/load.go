@@ -47,6 +47,9 @@ type Options struct {
 	// StoredAs has the first names of renamed resources, by their present names with - for _. Their services and
 	// Passwords go by the first names.
 	StoredAs map[api.ResourceName]api.ResourceName
+	// Deployed are the releases of the app that were deployed, the one in force first. A service keeps the volumes that
+	// it has there, even if a new app would get others from the same manifest. See Manifest.CheckStorage.
+	Deployed []*api.Release
 	// Format is the format of the rack; 0 means the newest. Keys that need a newer format do not act.
 	Format uint32
 
@@ -87,6 +90,7 @@ func Load(text string, o Options) (*Manifest, error) {
 	}
 	l.mounts = &mounts.Loader{
 		Report: l.Report, NoFiles: l.lacks.files, CheckHostPaths: o.CheckHostPaths, AllowPrivileged: o.AllowPrivileged,
+		NoCloudVolumes: l.lacks.cloudVolumes, Deployed: o.Deployed,
 	}
 	l.read(m, root)
 	l.validate(m)
@@ -96,6 +100,7 @@ func Load(text string, o Options) (*Manifest, error) {
 		m.Warnings = append(m.Warnings, Warning(problemOf(w)))
 	}
 	m.NotActing, m.platforms, m.instead = l.Ineffective()
+	m.volumeNotes, m.refusals = l.mounts.Notes, l.mounts.Refusals
 	m.unused = l.unused(m, append(vars, l.values.used...))
 	if len(problems) == 0 {
 		m.supplied = l.supplied(m)
@@ -119,9 +124,9 @@ func (l *loader) read(m *Manifest, root *tree.Node) {
 	m.Budget = l.budget(root.Get("budget"))
 	m.Logs = l.logs(root.Get("logs"), root.Get("appSettings", "awsLogs"))
 	for _, f := range root.Get("resources").Entries() {
-		m.Resources = append(m.Resources, l.resource(f, m))
-		l.mounts.Resources = append(l.mounts.Resources, f.Name)
+		m.Resources = append(m.Resources, l.resource(f, m, root))
 	}
+	l.mounts.FileSystems = m.fileSystemPlaces()
 	l.checkQueues(m)
 	l.mounts.Declare(root.Get("volumes"))
 	l.resourceFiles(m)

@@ -47,6 +47,9 @@ type Manifest struct {
 	supplied     []api.SuppliedVariable
 	leads        string // see LeadsToData
 
+	volumeNotes []string       // what may surprise about valid volumes
+	refusals    []tree.Finding // see CheckStorage
+
 	unused []string // variables of the environment that nothing here uses, sorted
 }
 

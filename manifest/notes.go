@@ -9,7 +9,7 @@ import (
 // Notes lists what the manifest requests but the rack does not do, one sentence each. The notes of Unlinked come
 // first. The CLI and the server both show them, so that whoever deploys sees them.
 func (m *Manifest) Notes() []string {
-	notes := slices.Concat(m.Unlinked(), m.hiddenNotes(), m.placeNotes())
+	notes := slices.Concat(m.Unlinked(), m.hiddenNotes(), m.placeNotes(), m.unmountedNotes(), m.volumeNotes)
 	for _, path := range m.NotActing {
 		notes = append(notes, path+" "+m.Effect(path))
 	}

@@ -123,10 +123,13 @@ var otherSpellings = map[string]string{
 	"startupProbe.port.port":                   "startupProbe.port",
 	"nodeAffinityLabels":                       "affinities",
 	"nodeSelectorLabels":                       "constraints",
-	"volumeOptions[].awsEfs":                   "nfs",
-	"volumeOptions[].azureFiles":               "nfs",
-	"initContainer.volumeOptions[].awsEfs":     "nfs",
-	"initContainer.volumeOptions[].azureFiles": "nfs",
+	"volumeOptions[].awsEfs":                   "volumes",
+	"volumeOptions[].azureFiles":               "volumes",
+	"initContainer.volumeOptions[].awsEfs":     "volumes",
+	"initContainer.volumeOptions[].azureFiles": "volumes",
+
+	"volumeOptions[].persistentVolumeClaim":               "volumes",
+	"initContainer.volumeOptions[].persistentVolumeClaim": "volumes",
 }
 
 // within reports whether a path is a key, or below it.

@@ -52,6 +52,8 @@ func (l *loader) staysInRack(r *Resource, k managed.Kind) bool {
 	switch {
 	case standIn(k) == "":
 		return false
+	case r.listed && (!l.options.AWS || l.mounts.KeepsFileSystem(string(r.Name))):
+		return true
 	case l.options.Outside != nil && k.Type == typeFiles:
 		return chosen == api.PlaceRack
 	case l.options.Outside != nil:
@@ -90,36 +92,6 @@ func (r *Resource) version() string {
 
 // isVolume reports whether a resource is a file system in the rack.
 func (r *Resource) isVolume() bool { return r.As == typeFiles }
-
-// fileSystems turns the mounts of file systems in the rack into shared volumes. It needs all services.
-func (l *loader) fileSystems(m *Manifest) {
-	volumeFor := func(mount api.Mount) (v api.Volume, ok bool) {
-		server, dir, _ := strings.Cut(mount.Share, ":")
-		v = api.Volume{Name: "efs-" + strings.ReplaceAll(server, "_", "-"), Sub: strings.Trim(dir, "/"), Path: mount.Path,
-			ReadOnly: mount.ReadOnly, Shared: true}
-		return v, slices.ContainsFunc(m.Resources, func(r Resource) bool { return string(r.Name) == server && r.isVolume() })
-	}
-	isVolume := func(mount api.Mount) bool {
-		_, ok := volumeFor(mount)
-		return ok
-	}
-	for i := range m.Services {
-		s, spec := &m.Services[i], &m.Services[i].Spec
-		if spec.InitContainer != nil && slices.ContainsFunc(spec.InitContainer.Mounts, isVolume) {
-			l.Problem(s.node.Get("initContainer"), "service %s: in the rack a file system is a volume, which no init "+
-				"container gets", tree.Short(string(spec.Name))).Hint("prepare the files in a hook, or at the start of the service")
-		}
-		if slices.ContainsFunc(spec.Mounts, isVolume) && !spec.WritesSharedVolume() {
-			spec.Overlap = true // old and new copies write side by side, as at AWS
-		}
-		for _, mount := range spec.Mounts {
-			if v, ok := volumeFor(mount); ok {
-				spec.Volumes = append(spec.Volumes, v)
-			}
-		}
-		spec.Mounts = slices.DeleteFunc(spec.Mounts, isVolume)
-	}
-}
 
 // placeNotes says which resources are not what their type suggests.
 func (m *Manifest) placeNotes() (notes []string) {

@@ -46,6 +46,7 @@ type Resource struct {
 	notes   []string          // about what AWS makes of them
 	login   api.DatabaseLogin // what its login says
 	demoted bool              // the app's user is not a superuser
+	listed  bool              // it is a file system that a service lists under volumes
 	pooler  *Service          // nil unless a service connects through one
 	passed  []string          // the variables of the app that it gets
 	node    *tree.Node
@@ -78,7 +79,7 @@ func resourceTypes() []string {
 }
 
 // resource reads a resource. It has an effect if the rack runs it or the environment contains its URL.
-func (l *loader) resource(f tree.Field, m *Manifest) Resource {
+func (l *loader) resource(f tree.Field, m *Manifest, root *tree.Node) Resource {
 	n := f.Value
 	r := Resource{
 		Name:    api.ResourceName(f.Name),
@@ -90,6 +91,10 @@ func (l *loader) resource(f tree.Field, m *Manifest) Resource {
 		node:    n,
 	}
 	r.storedAs = l.storedAs(f.Name)
+	if r.Type == typeFiles && l.mounts.MountsFileSystem(root, f.Name) {
+		r.listed = true
+		r.Given = false // a variable such as MEDIA_URL must not take the files away
+	}
 	if r.Given && l.keepsRunning(&r) {
 		r.Given = false
 		r.Hidden = true

@@ -24,6 +24,7 @@ func isPreview(v *state.View, app api.AppName) bool {
 func (mk *Maker) optionsFor(app api.AppName, o manifest.Options) manifest.Options {
 	o = mk.Options(o)
 	o.Running = RunningResources(mk.cfg.Store.View(), app)
+	o.Deployed = deployedReleases(mk.cfg.Store.View(), app)
 	if isPreview(mk.cfg.Store.View(), app) {
 		o.AllowPrivileged, o.AWS = false, false
 	}

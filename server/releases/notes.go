@@ -41,7 +41,7 @@ func (mk *Maker) ManifestNotes(b *api.Build) ([]string, error) {
 		return nil, err
 	}
 	o := mk.Options(manifest.Options{Env: secrets.Env, SkipRequired: true, Files: secrets.Files, Places: b.Places})
-	o.AllowPrivileged = true
+	o.AllowPrivileged, o.Deployed = true, deployedReleases(mk.cfg.Store.View(), b.App)
 	m, err := manifest.Load(b.Manifest, o)
 	if err != nil {
 		return nil, nil // it was refused for that

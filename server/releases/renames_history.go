@@ -20,30 +20,40 @@ type history struct {
 // historyOf returns the history of an app. A new clone or preview has that of its origin, whose data it may get.
 func historyOf(v *state.View, app api.AppName) history {
 	h := history{app: app, records: v.Volumes(app)}
-	a, ok := v.App(app)
-	if !ok {
-		return h
-	}
-	h.services = deployedServices(v, a)
-	from := a.Origin
-	if a.Preview != nil {
-		from = a.Preview.App
-	}
-	if origin, ok := v.App(from); ok && len(h.services) == 0 {
-		h.services = deployedServices(v, origin)
+	for _, r := range deployedReleases(v, app) {
+		for i := range r.Services {
+			h.services = append(h.services, &r.Services[i])
+		}
 	}
 	return h
 }
 
-func deployedServices(v *state.View, a *api.App) (all []*api.ServiceSpec) {
+// deployedReleases returns the releases of an app that were deployed: the one in force first, then from newest to
+// oldest. A new clone or preview has those of its origin.
+func deployedReleases(v *state.View, app api.AppName) []*api.Release {
+	a, ok := v.App(app)
+	if !ok {
+		return nil
+	}
+	all := deployedTo(v, a)
+	from := a.Origin
+	if a.Preview != nil {
+		from = a.Preview.App
+	}
+	if origin, ok := v.App(from); ok && len(all) == 0 {
+		return deployedTo(v, origin)
+	}
+	return all
+}
+
+func deployedTo(v *state.View, a *api.App) (all []*api.Release) {
 	ids := []api.ReleaseID{v.TargetRelease(a), a.Release}
 	for d := range v.Deployments(a.Name) {
 		ids = append(ids, d.Release)
 	}
 	for _, id := range slices.Compact(ids) {
-		r, ok := v.Release(id)
-		for i := 0; ok && i < len(r.Services); i++ {
-			all = append(all, &r.Services[i])
+		if r, ok := v.Release(id); ok && len(r.Services) > 0 {
+			all = append(all, r)
 		}
 	}
 	return all

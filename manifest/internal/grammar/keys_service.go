@@ -318,7 +318,10 @@ func volumeOptions() Rule {
 			"shareSize":    matching("a size of at least 100Gi", values.ShareSize).only("Azure"),
 			"storageClass": name().only("Kubernetes"), "volumeHandle": name(),
 		}),
-		"persistentVolumeClaim": anything().only("Kubernetes"),
+		"persistentVolumeClaim": name().or(tableOf(Keys{
+			"id": name(), "mountPath": name(), "size": name(),
+			"accessMode": anything().only("Kubernetes"), "storageClass": anything().only("Kubernetes"),
+		})),
 	}))
 }
 

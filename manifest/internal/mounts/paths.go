@@ -43,23 +43,36 @@ func (l *Loader) Claim(in Paths, n *tree.Node, at, written string) bool {
 	return true
 }
 
-// InitDirectories reads the volumeOptions of an init container. A directory with the same ID as one of the service is
-// shared with it.
-func (l *Loader) InitDirectories(spec *api.ServiceSpec, in Paths, n *tree.Node) (out []api.Mount) {
-	for _, item := range n.Elements() {
+// InitDirectories reads the volumeOptions of the init container of a service. A directory with the same ID as one of
+// the service is shared with it.
+func (l *Loader) InitDirectories(spec *api.ServiceSpec, in Paths, service *tree.Node) (out []api.Mount) {
+	for _, item := range service.Get("initContainer", "volumeOptions").Elements() {
 		if dir := item.Get("emptyDir"); dir != nil {
 			if m := directory(dir); l.mountInit(spec, in, dir, m) {
 				out = append(out, shareDirectory(spec, m))
 			}
 		}
-		for _, kind := range fileServers {
+		for _, kind := range append([]string{claim}, fileServers...) {
 			dir := item.Get(kind)
-			if m, ok := l.share(dir, kind, spec.Mounts); ok && l.mountInit(spec, in, dir, m) {
+			if m, ok := l.initStorage(spec, service, kind, dir); ok && l.mountInit(spec, in, dir, m) {
 				out = append(out, m)
 			}
 		}
 	}
 	return out
+}
+
+// initStorage returns the volume or the directory of an NFS server that the entry at n gives an init container.
+func (l *Loader) initStorage(spec *api.ServiceSpec, service *tree.Node, kind string, n *tree.Node) (api.Mount, bool) {
+	if !asksForVolume(kind, n) {
+		return l.share(n, kind, spec.Mounts)
+	}
+	id := directory(n).ID
+	onServer := slices.ContainsFunc(spec.Mounts, func(m api.Mount) bool { return m.ID == id && m.Share != "" })
+	if kind != claim && onServer && l.mapped[option{spec.Name, kind, id}] == "" {
+		return l.share(n, kind, spec.Mounts)
+	}
+	return l.initVolume(spec, service, kind, n)
 }
 
 // mountInit reports whether the directory at n can be mounted in the init container.

@@ -6,19 +6,32 @@ import (
 	"strings"
 
 	"slipway/api"
+	"slipway/api/pattern"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
 )
 
 // shares reads the network file systems in volumeOptions: nfs, and those of clouds if volumeHandle names an NFS
 // directory, as SERVER:/DIRECTORY.
-func (l *Loader) shares(spec *api.ServiceSpec, item *tree.Node) {
+func (l *Loader) shares(spec *api.ServiceSpec, service, item *tree.Node) {
 	for _, kind := range fileServers {
 		n := item.Get(kind)
 		if m, ok := l.share(n, kind, nil); ok && l.checkMount(spec, n.Get("mountPath").Or(n), m.Path) &&
 			l.free(spec, n, m.Path) {
 			spec.Mounts = append(spec.Mounts, m)
+			l.checkServer(spec, service, kind, n, m)
 		}
+	}
+}
+
+var fileSystemID = pattern.New(`^fs-[0-9a-f]{8,}$`)
+
+// checkServer reports an EFS file system that is named by its ID, as Convox allows. Nodes cannot resolve that.
+func (l *Loader) checkServer(spec *api.ServiceSpec, service *tree.Node, kind string, n *tree.Node, m api.Mount) {
+	server, _, _ := strings.Cut(m.Share, ":")
+	if kind == "awsEfs" && fileSystemID.MatchString(server) && l.FileSystems[server] == "" {
+		o := obstacle{n.Path + " names a file system by its ID, which is no host name", nameTheServer}
+		l.report(n, o, lists(l.deployedAs(spec.Name, service).node, kind, n))
 	}
 }
 
@@ -49,10 +62,7 @@ func (l *Loader) share(n *tree.Node, kind string, others []api.Mount) (m api.Mou
 	case !named && same >= 0:
 		m.Share = others[same].Share
 		return m, true
-	case !named:
-		l.MarkNotActing(n)
-		l.Warn(n, "%s creates no volume: it does not name an NFS server",
-			n.Path).Hint("write volumeHandle: SERVER:/DIRECTORY; SERVER can be a resource of the type efs")
+	case !named: // it asks for a volume
 	case !isServer(server) || !values.CleanAbs(dir):
 		l.Problem(n, "%s must name an NFS server, by a host name or an IPv4 address, and an absolute directory there",
 			n.Path).

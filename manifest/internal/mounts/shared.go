@@ -1,6 +1,7 @@
 package mounts
 
 import (
+	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -58,19 +59,7 @@ func (l *Loader) Share(users []User) {
 				sizes[v.Name] = max(sizes[v.Name], v.Size)
 			}
 		}
-		for _, item := range u.Node.Get("volumes").Elements() {
-			name, _, named := strings.Cut(item.String(""), ":")
-			switch other := first[name]; {
-			case !named || l.declared[name] != nil || !volumeName.MatchString(name):
-			case other == "":
-				first[name] = u.Spec.Name
-			case other != u.Spec.Name:
-				shown, _, _ := strings.Cut(item.Source, ":")
-				l.Warn(item, "services %s and %s each have their own volume %s, and do not see each other's files", other,
-					u.Spec.Name, tree.Short(shown)).
-					Hint("to share it, declare it under volumes at the top of the manifest; otherwise give them different names")
-			}
-		}
+		l.reportSeparate(u, first)
 	}
 	for _, u := range users {
 		for i := range u.Spec.Volumes {
@@ -82,6 +71,31 @@ func (l *Loader) Share(users []User) {
 	for _, name := range slices.Sorted(maps.Keys(l.declared)) {
 		if _, used := sizes[name]; !used {
 			l.Warn(l.declared[name], "no service has volume %s", tree.Short(name)).Hint("name it under volumes of a service")
+		}
+	}
+}
+
+// reportSeparate reports the volumes that a service lists like an earlier one, and yet does not share with it. Convox
+// v2 would share them. first has the first service that lists each name or path.
+func (l *Loader) reportSeparate(u User, first map[string]api.ServiceName) {
+	for _, item := range u.Node.Get("volumes").Elements() {
+		source, _, _ := strings.Cut(item.String(""), ":")
+		shown, _, _ := strings.Cut(item.Source, ":")
+		name := nameOrPath(source)
+		own := slices.ContainsFunc(u.Spec.Volumes, func(v api.Volume) bool { return v.Name == name && !v.Shared })
+		switch other := first[path.Clean(source)]; {
+		case !own:
+		case other == "":
+			first[path.Clean(source)] = u.Spec.Name
+		case other == u.Spec.Name:
+		case name == source:
+			l.Warn(item, "services %s and %s each have their own volume %s, and do not see each other's files", other,
+				u.Spec.Name, tree.Short(shown)).
+				Hint("to share it, declare it under volumes at the top of the manifest; otherwise give them different names")
+		default: // only a note, because it is just what two databases with the same image need
+			l.note(fmt.Sprintf("services %s and %s each have their own volume %s, and do not see each other's files as they "+
+				"would in Convox v2; to share it, declare %s under volumes at the top of the manifest, and list it as "+
+				"%[4]s:PATH in both", other, u.Spec.Name, tree.Short(shown), tree.Short(nameOrPath(shown))))
 		}
 	}
 }

@@ -35,31 +35,59 @@ type Loader struct {
 	CheckHostPaths, AllowPrivileged bool // options of manifest.Load
 	NoFiles                         bool // the format of the rack supports no files and directories yet
 
-	Resources []string // names of resources, which cannot be those of volumes
+	// NoCloudVolumes means that the format of the rack has no volumes for the storage of Convox's clouds yet.
+	NoCloudVolumes bool
+	// FileSystems says where the resources of the type efs are.
+	FileSystems map[string]api.Place
+	// Deployed is the option of manifest.Load.
+	Deployed []*api.Release
 
-	declared map[string]*tree.Node // the volumes at the top of the manifest
+	// Notes say what may surprise about valid volumes. Refusals are the warnings that a new build must not have.
+	Notes    []string
+	Refusals []tree.Finding
+
+	declared  map[string]*tree.Node       // the volumes at the top of the manifest
+	parsed    map[*api.Release]*tree.Node // the manifests of Deployed
+	mapped    map[option]string           // where services mount the volumes for their volumeOptions
+	firstWith map[string]api.ServiceName  // the first service with each of these volumes
+	networked map[string]bool             // the volumes that stand for network file systems
 }
 
 // Volumes reads `path`, `source:path` and the volumeOptions of v3.
 func (l *Loader) Volumes(spec *api.ServiceSpec, n *tree.Node) {
-	for _, item := range n.Get("volumes").Elements() {
-		if v, ok := l.volume(spec, item); ok {
-			l.addVolume(spec, item, v)
-		}
-	}
+	l.listedVolumes(spec, n)
 	shared := initDirectories(n)
 	for _, item := range n.Get("volumeOptions").Elements() {
 		if dir := item.Get("emptyDir"); dir != nil {
 			l.emptyDir(spec, dir, shared)
 		}
-		l.shares(spec, item)
+		l.shares(spec, n, item)
 	}
+	l.optionVolumes(spec, n, claim)
 	if stateful := n.Get("stateful"); stateful.Flag(false) {
 		l.perCopy(spec, stateful)
 	}
+	l.optionVolumes(spec, n, cloudFiles...)
+	l.allowOverlap(spec, n)
 	l.backups(spec, n.Get("backups"))
 	if storage := n.Get("storage"); storage != nil {
 		l.storage(spec, storage)
+	}
+}
+
+// listedVolumes reads the key volumes of a service.
+func (l *Loader) listedVolumes(spec *api.ServiceSpec, n *tree.Node) {
+	for _, item := range n.Get("volumes").Elements() {
+		if v, ok := l.volume(spec, item); ok && !l.fileSystem(spec, n, item, v) {
+			l.addVolume(spec, item, v)
+		}
+	}
+}
+
+// note adds a note, up to the limit for warnings.
+func (l *Loader) note(text string) {
+	if len(l.Notes) < tree.ReportMax {
+		l.Notes = append(l.Notes, text)
 	}
 }
 
@@ -172,9 +200,6 @@ func (l *Loader) namedVolume(spec *api.ServiceSpec, n *tree.Node, name, to, mode
 	} else if !volumeName.MatchString(name) {
 		l.Problem(n, "service %s: volume %s must have an absolute path or a name as its source", spec.Name, tree.Quote(n.Source))
 		return api.Volume{}, false
-	}
-	if slices.Contains(l.Resources, name) {
-		l.NotActing(n.Path)
 	}
 	return api.Volume{Name: name, Path: to, ReadOnly: mode == "ro"}, true
 }

@@ -32,7 +32,7 @@ func (l *Loader) replacement(spec *api.ServiceSpec, n *tree.Node) {
 // CheckSharing warns if copies of a service write to the same volume at the same time, and the manifest does not say
 // that they may. Call it when the volumes are read.
 func (l *Loader) CheckSharing(spec *api.ServiceSpec, n *tree.Node) {
-	if !spec.WritesSharedVolume() || n.Get("deployment", "overlap").Flag(false) || spec.Singleton || spec.Agent {
+	if !spec.WritesSharedVolume() || n.Get("deployment", "overlap").Flag(spec.Overlap) || spec.Singleton || spec.Agent {
 		return
 	}
 	const agree = "if they can, write deployment: {overlap: true}"
