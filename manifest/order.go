@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"slipway/api"
+	"slipway/manifest/internal/grammar"
 	"slipway/manifest/internal/tree"
 )
 
@@ -62,6 +63,9 @@ func (l *loader) patience(s *Service) {
 		return
 	}
 	s.Spec.ProgressDeadline, s.Spec.CrashRestartLimit = deadline.Seconds(0), limit.Number(0)
+	if s.Spec.CrashRestartLimit < 0 { // the deadline ends the deployment long before this many crashes
+		s.Spec.CrashRestartLimit = grammar.CrashesMax
+	}
 }
 
 // docker reads whether a service runs as under Docker.

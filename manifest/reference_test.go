@@ -122,6 +122,7 @@ var otherSpellings = map[string]string{
 	"liveness.port.port":                       "liveness.port",
 	"startupProbe.port.port":                   "startupProbe.port",
 	"nodeAffinityLabels":                       "affinities",
+	"spreadAcrossZones":                        "spread",
 	"nodeSelectorLabels":                       "constraints",
 	"volumeOptions[].awsEfs":                   "volumes",
 	"volumeOptions[].azureFiles":               "volumes",

@@ -57,9 +57,11 @@ func runKeys() Keys {
 		"labels":           mapOf(text()).v3().ignoreKind(tree.List),
 		"disableHostUsers": flag().v3(),
 		"securityContext": tableOf(Keys{
-			"runAsNonRoot":             flag(),
-			"runAsUser":                whole(0, 1<<31-1),
-			"runAsGroup":               whole(0, 1<<31-1),
+			"runAsNonRoot": flag(),
+			"runAsUser":    whole(0, 1<<31-1),
+			"runAsGroup":   whole(0, 1<<31-1),
+			"fsGroup": anything().instead("every user can write to a new volume of volumeOptions, " +
+				"and other volumes get the owner that their directory has in the image"),
 			"readOnlyRootFilesystem":   flag(),
 			"allowPrivilegeEscalation": flag(),
 			"allow32Bit":               flag().slipwayOnly(),
@@ -211,9 +213,11 @@ func lifeKeys() Keys {
 					"query": text(), "min": matching("a number", finite), "max": matching("a number", finite),
 				})),
 			}).slipwayOnly(),
-			"progressDeadline":  seconds(1, dayMax).v3(),
-			"crashRestartLimit": whole(1, 1000).v3(),
+			"progressDeadline":  seconds(1, dayMax).v3().orZero(),
+			"crashRestartLimit": crashLimit().v3().orZero(),
 		}),
+		"podManagementPolicy": oneOf("OrderedReady", "Parallel").v3(),
+
 		"singleton": flag(),
 		"lease":     flag().slipwayOnly(),
 		"dependsOn": listOf(name()).or(mapOf(oneOf("started", "healthy", "completed"))).slipwayOnly(),
@@ -242,6 +246,23 @@ func lifeKeys() Keys {
 	}
 }
 
+// CrashesMax is the highest crashRestartLimit.
+const CrashesMax = 1000
+
+// crashLimit also accepts -1, with which Convox turns the limit off.
+func crashLimit() Rule {
+	r := whole(1, CrashesMax)
+	number := r.Scalar
+	r.What += ", or -1"
+	r.Scalar = func(n *tree.Node) string {
+		if n.Text == "-1" || number(n) == "" {
+			return ""
+		}
+		return "must be " + r.What + tree.Got(n)
+	}
+	return r
+}
+
 // placeKeys define where copies run.
 func placeKeys() Keys {
 	return Keys{
@@ -266,6 +287,7 @@ func placeKeys() Keys {
 			"weight":    whole(1, 100),
 			"targets":   mapOf(whole(0, 100)),
 		})))).slipwayOnly(),
+		"spreadAcrossZones":  flag().v3(),
 		"nodeSelectorLabels": mapOf(name()).v3(),
 		"nodeAffinityLabels": listOf(tableOf(Keys{
 			"label":  name(),
@@ -348,7 +370,6 @@ func clusterKeys() Keys {
 		"accessControl": tableOf(Keys{
 			"awsPodIdentity": tableOf(Keys{"policyArns": listOf(name())}),
 		}).v3().only("AWS"),
-		"podManagementPolicy": oneOf("OrderedReady", "Parallel").v3().only("Kubernetes"),
 	}
 }
 

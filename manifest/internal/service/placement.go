@@ -28,6 +28,11 @@ func (l *Loader) placement(spec *api.ServiceSpec, n *tree.Node) {
 	for _, item := range n.Get("spread").Elements() {
 		l.spread(spec, item)
 	}
+	if n.Get("spreadAcrossZones").Flag(false) {
+		for _, zone := range []string{"node.label.zone", "node.ec2.zone"} { // as in api.Node.Zone
+			spec.Spreads = append(spec.Spreads, api.Spread{Attribute: zone, Weight: 50})
+		}
+	}
 }
 
 func (l *Loader) spread(spec *api.ServiceSpec, n *tree.Node) {

@@ -14,6 +14,10 @@ func (l *Loader) replacement(spec *api.ServiceSpec, n *tree.Node) {
 		l.Problem(overlap, "service %s asks for an overlap, but a singleton or stateful copy never runs beside the old one",
 			spec.Name).Hint("remove one of the two")
 	}
+	if policy := n.Get("podManagementPolicy"); policy.String("") == "OrderedReady" {
+		l.NotActing(policy.Path)
+		l.Instead(policy.Path, "new copies start at the same time, as with Parallel")
+	}
 	lease := n.Get("lease")
 	if lease != nil && !spec.Singleton {
 		l.Problem(lease, "service %s sets lease, but only a singleton has one", spec.Name).
