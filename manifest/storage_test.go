@@ -80,9 +80,11 @@ func storageCases() map[string]storageCase {
 		"the ID of a file system": {text: web(handle("fs-0123abcd:/x")),
 			refusal: "a full host name", upgraded: "fs-0123abcd:/x at /a", warning: "a full host name"},
 		"inside a volume": {text: web("volumes: [/srv], " + efsAtMedia),
-			fresh: "web's srv at /srv, web's awsefs-media at /srv/media", upgraded: "web's srv at /srv", warning: "would hide files"},
+			fresh:    "web's srv at /srv, web's awsefs-media at /srv/media",
+			upgraded: "web's srv at /srv", warning: "would hide files"},
 		"at the path of a volume": {text: web("volumes: [/srv/media], " + efsAtMedia),
-			refusal: "remove one of the two", upgraded: "web's srv-media at /srv/media", warning: "remove one of the two"},
+			refusal:  "remove one of the two",
+			upgraded: "web's srv-media at /srv/media", warning: "remove one of the two"},
 		"copies on several nodes": {text: web("scale: 3, " + efsAtMedia),
 			fresh: "web's awsefs-media at /srv/media", warning: "list the path under volumes"},
 		"a claim": {text: web("scale: 3, " + claim + "]"),
@@ -131,7 +133,8 @@ func TestStorageOfAnUpgradedApp(t *testing.T) {
 			if got := storageOf(m); got != c.upgraded || m.CheckStorage() != nil {
 				t.Errorf("%s mounts %q, want %q; error: %v", name, got, c.upgraded, m.CheckStorage())
 			}
-			if told := fmt.Sprint(m.Warnings); !strings.Contains(told, c.warning) || c.warning == "" && len(m.Warnings) > 0 {
+			told := fmt.Sprint(m.Warnings)
+			if !strings.Contains(told, c.warning) || c.warning == "" && len(m.Warnings) > 0 {
 				t.Errorf("%s warns %s, want %q", name, told, c.warning)
 			}
 			o.Deployed = releaseOf(t, c.text, o)
@@ -151,7 +154,8 @@ func TestStorageAfterAChange(t *testing.T) {
 		"several copies get a new key": {before: "services: {web: {scale: 3}}",
 			text: "services: {web: {scale: 3, " + efsAtMedia + "}}", want: "web's awsefs-media at /srv/media"},
 		"a renamed service": {before: mediaResource + listed, format: 14,
-			text: mediaResource + `services: {www: {renamedFrom: web, volumes: ["media:/data"]}}`, want: "www's media at /data"},
+			text: mediaResource + `services: {www: {renamedFrom: web, volumes: ["media:/data"]}}`,
+			want: "www's media at /data"},
 		"a resource takes the name of a volume": {before: listed, text: mediaResource + listed,
 			want: "web's media at /data", refusal: "does not mount resource media"},
 		"a volume takes the path of awsEfs": {before: "services: {web: {" + efsAtMedia + "}}",

@@ -66,9 +66,9 @@ func (l *Loader) fileSystemObstacle(spec *api.ServiceSpec, service *tree.Node, v
 		return obstacle{"the top of the manifest declares a volume of the same name", "remove the resource"}
 	case had:
 		return obstacle{"it already keeps these files in a volume of its own, which other services do not see",
-			fmt.Sprintf("to share that volume, remove the resource and declare %s under volumes at the top of the manifest; "+
-				"to use the resource, mount it under volumeOptions as {nfs: {server: %[1]s, path: /, mountPath: PATH}}, "+
-				"and copy the files there", tree.Short(v.Name))}
+			fmt.Sprintf("to share that volume, remove the resource and declare %s under volumes at the top of "+
+				"the manifest; to use the resource, mount it under volumeOptions as "+
+				"{nfs: {server: %[1]s, path: /, mountPath: PATH}}, and copy the files there", tree.Short(v.Name))}
 	case l.NoCloudVolumes:
 		return notUpgraded
 	case l.FileSystems[v.Name] == api.PlaceRack && (spec.Agent || service.Get("stateful").Flag(false)):

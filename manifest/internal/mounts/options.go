@@ -183,7 +183,8 @@ func (l *Loader) initVolume(spec *api.ServiceSpec, service *tree.Node, kind stri
 	var o obstacle
 	switch {
 	case m.Volume == "":
-		o = obstacle{"its service mounts no " + kind + " with the same id", "add that to the volumeOptions of the service"}
+		o = obstacle{"its service mounts no " + kind + " with the same id",
+			"add that to the volumeOptions of the service"}
 	case !canMountAt(m.Path):
 		o = noMountPath
 	default:

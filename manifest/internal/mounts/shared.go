@@ -91,11 +91,13 @@ func (l *Loader) reportSeparate(u User, first map[string]api.ServiceName) {
 		case name == source:
 			l.Warn(item, "services %s and %s each have their own volume %s, and do not see each other's files", other,
 				u.Spec.Name, tree.Short(shown)).
-				Hint("to share it, declare it under volumes at the top of the manifest; otherwise give them different names")
+				Hint("to share it, declare it under volumes at the top of the manifest; " +
+					"otherwise give them different names")
 		default: // only a note, because it is just what two databases with the same image need
-			l.note(fmt.Sprintf("services %s and %s each have their own volume %s, and do not see each other's files as they "+
-				"would in Convox v2; to share it, declare %s under volumes at the top of the manifest, and list it as "+
-				"%[4]s:PATH in both", other, u.Spec.Name, tree.Short(shown), tree.Short(nameOrPath(shown))))
+			l.note(fmt.Sprintf("services %s and %s each have their own volume %s, and do not see each other's "+
+				"files as they would in Convox v2; to share it, declare %s under volumes at the top of the manifest, "+
+				"and list it as %[4]s:PATH in both",
+				other, u.Spec.Name, tree.Short(shown), tree.Short(nameOrPath(shown))))
 		}
 	}
 }
