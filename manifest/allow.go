@@ -21,7 +21,7 @@ func (l *loader) callers(m *Manifest) {
 			l.allow(&r.Service.Spec, n)
 		case n != nil:
 			l.Warn(n, "resource %s: allow has no effect, because the rack does not run it", tree.Short(string(r.Name))).
-				Lost = true // deployments show it too
+				Lost = true
 		}
 	}
 }

@@ -260,7 +260,7 @@ func (l *loader) checkDollars(service *tree.Node) {
 		if m := composeEscape.FindStringSubmatch(tree.Written(command)); m != nil {
 			w := l.Warn(command, "%s: %s stays as it is, and a shell reads $$ as the number of its process", command.Path, m[0])
 			w.Hint("write $" + m[1] + "; only Compose needs two")
-			w.Lost = true // deployments show it too
+			w.Lost = true
 		}
 	}
 }

@@ -6,8 +6,22 @@ import (
 	"strings"
 )
 
+// AllNotes lists everything that whoever deploys the manifest is told about it, with any client: Notes, Undelivered and
+// all Warnings.
+func (m *Manifest) AllNotes() []string {
+	notes := slices.Concat(m.Notes(), m.Undelivered())
+	converted := slices.ContainsFunc(m.Services, func(s Service) bool { return s.Spec.Docker != "" })
+	for _, w := range m.Warnings {
+		if converted { // the user has a Compose file, whose lines differ
+			w.Line = 0
+		}
+		notes = append(notes, w.String())
+	}
+	return notes
+}
+
 // Notes lists what the manifest requests but the rack does not do, one sentence each. The notes of Unlinked come
-// first. The CLI and the server both show them, so that whoever deploys sees them.
+// first.
 func (m *Manifest) Notes() []string {
 	notes := slices.Concat(m.Unlinked(), m.hiddenNotes(), m.placeNotes(), m.unmountedNotes(), m.volumeNotes)
 	for _, path := range m.NotActing {
@@ -17,7 +31,7 @@ func (m *Manifest) Notes() []string {
 }
 
 // Lost lists the warnings about parts of the manifest that have no effect, such as unknown keys. Notes does not have
-// them.
+// them, and AllNotes does.
 func (m *Manifest) Lost() (notes []string) {
 	for _, w := range m.Warnings {
 		if w.lost {

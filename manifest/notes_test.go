@@ -59,3 +59,15 @@ func TestLostKeysAreTold(t *testing.T) {
 		t.Errorf("%s", strings.Join(got, "\n"))
 	}
 }
+
+// TestNotesOfAComposeFileHaveNoLines: they would be those of a manifest that the user has never seen.
+func TestNotesOfAComposeFileHaveNoLines(t *testing.T) {
+	t.Parallel()
+	m, err := Load("services: {web: {image: web, docker: {restart: always}, storage: 1}}", Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := m.AllNotes(); len(got) != 1 || !strings.HasPrefix(got[0], "service web has storage") {
+		t.Errorf("the notes are %q", got)
+	}
+}

@@ -129,7 +129,7 @@ func (l *loader) checkBuckets(s *Service, m *Manifest, own bool) {
 				"because %s", s.Spec.Name, link.Resource, why)
 			w.Hint(fmt.Sprintf("give its client %s_ENDPOINT, %[1]s_USER and %[1]s_PASS, and the region %s", prefix,
 				api.BucketRegion))
-			w.Lost = true // deployments show it too
+			w.Lost = true
 		}
 		why = cmp.Or(why, "they have the keys of "+string(link.Resource))
 	}

@@ -21,7 +21,7 @@ const (
 // had no effect in earlier versions.
 func (l *loader) copies(r *Resource) (n int) {
 	called, at := tree.Short(string(r.Name)), r.node.Get("options", "durable")
-	note := func(format string, args ...any) { l.Warn(at, format, args...).Lost = true } // deployments show these too
+	note := func(format string, args ...any) { l.Warn(at, format, args...).Lost = true }
 	if text := r.Options["durable"]; text != "" {
 		durable, ok := values.ParseFlag(text)
 		if !ok {

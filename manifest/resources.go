@@ -190,5 +190,5 @@ func (l *loader) checkLinkName(s *Service, link *tree.Node) {
 		tree.Short(resource))
 	w.Hint(fmt.Sprintf("for a part of it, write under environment: %s=${%s_%s}", tree.Short(name),
 		tree.Short(envPrefix(resource)), links.Meant(name)))
-	w.Lost = true // deployments show it too
+	w.Lost = true
 }

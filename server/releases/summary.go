@@ -142,9 +142,9 @@ func unsupportedFeatures(m *manifest.Manifest, made []api.ServiceSpec) (out []st
 	return out
 }
 
-// notesOf lists what a manifest asks for and the rack does not support.
+// notesOf is the one list of notes and warnings about a manifest. Every client shows it.
 func notesOf(m *manifest.Manifest) []string {
-	return slices.Concat(m.Notes(), m.Undelivered(), m.Lost(), wrongQueries(m))
+	return slices.Concat(m.AllNotes(), wrongQueries(m))
 }
 
 // idleTimers lists the timers of a manifest that its release does not have. runs are those that it has.

@@ -2,9 +2,11 @@ package releases
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"slipway/api"
+	"slipway/manifest"
 	"slipway/server/secrets"
 )
 
@@ -28,5 +30,26 @@ func TestAReleaseIsReadOnce(t *testing.T) {
 	}
 	if bad, err := s.Summarize(&api.Release{ID: "R2", Manifest: "services: {web: {environment: [NEEDED]}}"}); err != nil || bad.Err == nil {
 		t.Errorf("a release that lacks a variable: %+v, %v", bad, err)
+	}
+}
+
+// TestTheNotesOfAReleaseHaveAllWarnings: users of the Convox CLI and of git never run slipway validate.
+func TestTheNotesOfAReleaseHaveAllWarnings(t *testing.T) {
+	const text = `services: {web: {image: x, volumes: ["a:/a"], scale: 2}, job: {image: x, volumes: ["a:/a"], tags: {}}}`
+	m, err := manifest.Load(text, manifest.Options{})
+	if err != nil || len(m.Warnings) < 2 || len(m.Notes()) == 0 {
+		t.Fatalf("%+v, %v", m, err)
+	}
+	mk := New(Config{Secrets: secrets.New(nil)})
+	read, err := mk.Summarize(&api.Release{ID: "R1", Manifest: text, Services: m.Specs()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := m.Notes()
+	for _, w := range m.Warnings {
+		want = append(want, w.String())
+	}
+	if !slices.Equal(read.Notes, want) {
+		t.Errorf("the notes are %q, want %q", read.Notes, want)
 	}
 }

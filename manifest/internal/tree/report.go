@@ -28,7 +28,7 @@ type Report struct {
 type Finding struct {
 	Line                  int
 	Path, Message, Advice string
-	// Lost means that a part of the manifest has no effect, which deployments say too.
+	// Lost means that a part of the manifest has no effect.
 	Lost bool
 	// Slip means that it is about a slip of the pen, for which new builds are refused.
 	Slip bool
