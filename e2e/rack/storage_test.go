@@ -7,6 +7,8 @@ import (
 
 	"slipway/api"
 	"slipway/e2e/need"
+	"slipway/e2e/programs"
+	"slipway/e2e/rig"
 )
 
 // TestStorageOfConvox: for each way in which a manifest of Convox asks for storage, a file outlives a deployment, and
@@ -121,10 +123,61 @@ func claimsAreKept(t *testing.T, r *rack) {
 
 func storageIsRefused(t *testing.T, r *rack) {
 	const app = "refused"
-	src := r.source(app, 1, `    volumeOptions: [{awsEfs: {id: a, mountPath: /a, volumeHandle: "fs-0123abcd::fsap-0123abcd"}}]`)
+	src := r.source(app, 1,
+		`    volumeOptions: [{awsEfs: {id: a, mountPath: /a, volumeHandle: "fs-0123abcd::fsap-0123abcd"}}]`)
 	out, code := r.Slipway("deploy", src, "-a", app)
 	if code == 0 {
 		t.Fatalf("it was deployed:\n%s", out)
 	}
 	contains(t, "deploy", out, "awsEfs is not mounted", "write volumeHandle: SERVER:/DIRECTORY")
+}
+
+// unmapped has the storage keys that version 0.5 accepted and did not mount.
+const unmapped = `resources:
+  media: {type: efs}
+services:
+  web:` + holder + `    scale: {count: 1, cpu: 20, memory: 64}
+    volumes: ["media:/resource", /outer]
+    volumeOptions:
+      - awsEfs: {id: inner, mountPath: /outer/inner}
+      - awsEfs: {id: new, mountPath: /new}
+      - awsEfs: {id: foreign, mountPath: /foreign, volumeHandle: "fs-0123abcd::fsap-0123abcd"}
+  worker:` + holder + `    scale: {count: 1, cpu: 20, memory: 64}
+    volumes: ["media:/resource"]
+`
+
+// TestStorageOfAnOlderApp: an app that version 0.5 has deployed keeps deploying, and keeps the files in its volumes.
+func TestStorageOfAnOlderApp(t *testing.T) {
+	need.Rack(t)
+	t.Parallel()
+	const app = "older"
+	r := startWith(t, rig.Config{Place: rig.InOneProcess, Bin: programs.Released(t, "0.5.0").Programs(t)})
+	src := r.Source(app, strings.ReplaceAll(unmapped, "runAsUser: 1000", "runAsUser: 0"))
+	writeFile(t, src+"/Dockerfile",
+		"FROM scratch\nCOPY testapp /testapp\nWORKDIR /outer/inner\nENTRYPOINT [\"/testapp\"]\n")
+	r.Must("deploy", src, "-a", app)
+	files := [][2]string{{"web", "/resource/note"}, {"worker", "/resource/note"}, {"web", "/outer/inner/note"}}
+	for _, f := range files {
+		r.in(app, f[0], "leave", f[1], "of "+f[0])
+	}
+	deploys := func(args ...string) {
+		t.Helper()
+		contains(t, args[0], r.Must(append(args, "-a", app)...), "service web does not mount resource media",
+			"would hide files", "names storage outside of the rack")
+		for _, f := range files {
+			contains(t, f[1], r.in(app, f[0], "read", f[1]), "of "+f[0])
+		}
+	}
+
+	present := programs.Need(t)
+	r.node.Stop()
+	r.node.Use(present)
+	r.Launch()
+	r.Tools = present
+	deploys("deploy", src)
+	r.Must("rack", "upgrade", "--finish")
+	deploys("deploy", src)
+	r.in(app, "web", "leave", "/new/note", "of web")
+	files = append(files, [2]string{"web", "/new/note"})
+	deploys("env", "set", "VERSION=two", "--promote")
 }
