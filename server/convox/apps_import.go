@@ -87,7 +87,7 @@ func (c *call) replaceData(dump io.Reader) error {
 	if err != nil {
 		return err
 	}
-	if r.Status == "elsewhere" { // the app keeps using the database that the dump is from
+	if r.Status == "elsewhere" || r.Type == api.TypeMailbox { // one keeps its data, and the other stores none
 		return nil
 	}
 	op, err := c.rack.BeginImport(c, c.app(), r.Name, api.ImportOptions{Replace: r.AWS == ""}, dump)

@@ -86,7 +86,7 @@ func importResource(c *call) error {
 	dump := bufio.NewReader(c.r.Body)
 	if _, err := dump.Peek(1); errors.Is(err, io.EOF) {
 		r, err := c.rack.Resource(c, c.app(), c.resource())
-		if err != nil || hasNoDump(r) {
+		if err != nil || hasNoDump(r) || c.conn.importsApp(c.app()) && engines.Of(r.Type).Cache {
 			return c.ok(err)
 		}
 	} else if err != nil {
