@@ -80,23 +80,28 @@ func (w *writers) undo(said string) {
 // no write, and can be undone with the archive or without it.
 func importsOutsideTheLog(w *writers) {
 	const halfway = "DROP TABLE customers;\nnonsense;"
-	archived := withArchive{rack: w.rack, app: w.app}
-	w.Await("a base backup", 3*time.Minute, func() (string, bool) { return "", len(archived.archive().Windows) > 0 })
+	awaitBaseBackup := func() {
+		w.Await("a base backup", 3*time.Minute, func() (string, bool) {
+			a := withArchive{rack: w.rack, app: w.app}.archive()
+			return "", len(a.Windows) > 0 && !a.Outdated
+		})
+	}
+	awaitBaseBackup()
 	var said string
-	backups := len(w.backups(w.app))
 	w.inPlace(func() {
 		w.imports("set sql_log_bin = 0;\nCREATE TABLE customers (id int);\nINSERT INTO customers VALUES (1), (2), (3);\n")
 		w.failsToImport("INSERT INTO customers VALUES (4);\nINSERT INTO custmers VALUES (5);\n", "at line 2")
 		w.hasAnswer("SELECT count(*) FROM customers", "3")
 		said = w.failsToImport(halfway, "--at")
 	})
-	if slices.ContainsFunc(w.backups(w.app)[:len(w.backups(w.app))-backups], func(b api.Backup) bool { return b.Before != "" }) {
+	if slices.ContainsFunc(w.backups(w.app), func(b api.Backup) bool { return b.Before == api.BeforeImport }) {
 		w.T.Error("an import has made a backup, although the database has an archive")
 	}
 	w.lostNothing("10")
 	w.undo(said)
 	w.hasAnswer("SELECT count(*) FROM customers", "3")
 
+	awaitBaseBackup()
 	w.mustDeployText(w.app, strings.Replace(w.text(w.old), "cpu: 20,", "cpu: 20, history: 0,", 1))
 	w.refuses("does not receive the later commits", "resources", "restore", "database", "--latest", "--yes")
 	w.undo(w.failsToImport(halfway, "slipway resources restore database -a "+w.app+" K"))

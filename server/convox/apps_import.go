@@ -65,7 +65,8 @@ func createApp(c *call) error {
 // refused its first dump.
 func unfinishedImport(c *call, name api.AppName) (a api.AppInfo, ok bool) {
 	builds, err := c.rack.Builds(c, name)
-	if err != nil || len(builds) == 0 || slices.ContainsFunc(builds, func(b api.BuildInfo) bool { return b.Process != "" }) {
+	built := slices.ContainsFunc(builds, func(b api.BuildInfo) bool { return b.Process != "" })
+	if err != nil || len(builds) == 0 || built {
 		return a, false
 	}
 	if a, err = c.rack.App(c, name); err != nil || a.Status == "deleting" {

@@ -31,7 +31,7 @@ me=$(replacement "$(quoted "$user")@\`%\`")
 # warnings of mysqldump.
 adapt() {
 	printf '%s\n' 's/^SET @@GLOBAL.GTID_PURGED=[^;]*;//' '/^SET @@GLOBAL.GTID_PURGED=/,/;/s/.*//' \
-		'/^[[:space:]]*\(\/\*M\{0,1\}![0-9]* \)\{0,1\}[Ss][Ee][Tt] /s/\(@@[A-Za-z]*\.\)*@*\(session  *\)*\(local  *\)*sql_log_bin *=/@slipway_log_bin =/gI' \
+		'/^[[:space:]]*\(\/\*M\{0,1\}![0-9]* \)\{0,1\}[Ss][Ee][Tt] /s/\([ ,]\)\(@@[A-Za-z]*\.\)*\(@@\)*\(session  *\)*\(local  *\)*sql_log_bin *=[^,;*]*/\1@slipway_log_bin = 0/gI' \
 		's/^mysqldump: \[Warning\] Using a password .*//' 's/^mysqldump: Error: .* when trying to dump tablespaces$//'
 	to=
 	if test -z "$RESOURCE_HOST"; then
