@@ -1,6 +1,7 @@
 package rack
 
 import (
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,7 +20,7 @@ func (w *writers) imports(dump string, flags ...string) {
 func (w *writers) failsToImport(dump, words string, flags ...string) string {
 	w.T.Helper()
 	said, code := w.In(dump).Slipway(append([]string{"resources", "import", "database", "-a", w.app}, flags...)...)
-	if code != 1 || !strings.Contains(said, words) {
+	if code == 0 || !strings.Contains(said, words) {
 		w.T.Fatalf("exit code %d, want a failure with %q\n%s", code, words, said)
 	}
 	return said
@@ -113,6 +114,7 @@ func importsAfterAMigration(w *writers) {
 	dump := w.Must("resources", "export", "database", "-a", w.app)
 	w.inPlace(func() {
 		w.failsToImport(dump, "--replace")
+		w.interruptsAnImport()
 		w.imports("CREATE TABLE later AS SELECT 7 n;")
 	})
 	w.hasAnswer("SELECT n FROM later", "7")
@@ -126,6 +128,27 @@ func importsAfterAMigration(w *writers) {
 	}
 	w.hasAnswer("SHOW work_mem", "9MB")
 	w.hasAnswer("SELECT to_regclass('later') IS NULL, count(*) > 0 FROM written", "t|t")
+}
+
+// interruptsAnImport: Postgres rolls the import back, and does not wait for its statement to end.
+func (w *writers) interruptsAnImport() {
+	slow := w.CLI(w.T.Context(), "resources", "import", "database", "-a", w.app)
+	slow.Stdin = strings.NewReader("CREATE TABLE later (); SELECT pg_sleep(600);")
+	if err := slow.Start(); err != nil {
+		w.T.Fatal(err)
+	}
+	awaitSleepers := func(want string) {
+		w.Await(want+" sleeping sessions", time.Minute, func() (string, bool) {
+			got := w.ask("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'")
+			return got, got == want
+		})
+	}
+	awaitSleepers("1")
+	w.failsToImport("SELECT 1;", "another dump is being imported")
+	if err := slow.Process.Signal(os.Interrupt); err != nil || slow.Wait() == nil {
+		w.T.Fatalf("the interrupted import has succeeded, or the signal has failed: %v", err)
+	}
+	awaitSleepers("0")
 }
 
 // importsKeys: other keys stay, unless the import replaces the data.

@@ -94,6 +94,10 @@ func (s CLI) importDump(
 		now, err = s.awaitData(ctx, rack, &op, line)
 		return "", err
 	})
+	if err != nil && ctx.Err() != nil && !options.Replace {
+		fmt.Fprintf(s.Err, "Postgres rolls an unfinished import back. Other databases finish loading a dump that they "+
+			"have received whole; to stop that, end its session: slipway resources top %s -a %s\n", name, app)
+	}
 	if err != nil || op.ID == "" {
 		return err
 	}

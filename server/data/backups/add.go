@@ -92,11 +92,11 @@ func (r *Runner) wayBack(ctx context.Context, record *api.VolumeRecord, author s
 		return "", err
 	}
 	restore := fmt.Sprintf("slipway resources restore %s -a %s ", record.Name(), record.App)
-	at := r.cfg.Now().Truncate(time.Second).Add(time.Second) // a binary log is restored to the start of a second
-	if !term.Sleep(ctx, at.Sub(r.cfg.Now())) {
-		return "", ctx.Err()
-	}
-	if now, ok := r.cfg.Store.View().Volume(record.App, record.ID); ok && keepsUp(now.Archive) {
+	if r.archiveKeepsUp(ctx, record, r.cfg.Now()) {
+		at := r.cfg.Now().Truncate(time.Second).Add(time.Second) // a binary log is restored to the start of a second
+		if !term.Sleep(ctx, at.Sub(r.cfg.Now())) {
+			return "", ctx.Err()
+		}
 		return restore + fmt.Sprintf("--at %q", api.FormatMoment(at)), nil
 	}
 	id, err := r.backUpForImport(ctx, record, author)
@@ -106,10 +106,16 @@ func (r *Runner) wayBack(ctx context.Context, record *api.VolumeRecord, author s
 	return restore + string(id), nil
 }
 
-// keepsUp reports whether an archive has a base backup of the current data, and receives the log.
-func keepsUp(a *api.Archive) bool {
-	return a != nil && len(a.Windows) > 0 && !a.Outdated && a.Stalled == nil && a.Unsupported == "" &&
-		!a.Latest().Before(a.Through)
+// archiveLagMax is how far the archive of a binary log may be behind while it works. It is read every few seconds.
+const archiveLagMax = 10 * time.Second
+
+// archiveKeepsUp reports whether the archive of a database can restore its current data, and is about to reach a time.
+func (r *Runner) archiveKeepsUp(ctx context.Context, record *api.VolumeRecord, at time.Time) bool {
+	if spec, ok := r.cfg.Store.View().SpecFor(record.Key()); !ok || spec.HistoryDays() == 0 {
+		return false
+	}
+	latest, err := r.cfg.Archives.Find(ctx, record, api.When{})
+	return err == nil && latest.Short == "" && at.Sub(latest.At) < archiveLagMax
 }
 
 // backUpForImport makes a backup, and waits for its proof.

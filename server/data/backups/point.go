@@ -13,6 +13,8 @@ import (
 type Archives interface {
 	// Load puts the data of a point into a process that runs archiveCommand.
 	Load(ctx context.Context, p api.Point, into *api.Process) error
+	// Find returns the point of a moment, or an error if the archive cannot restore it.
+	Find(ctx context.Context, record *api.VolumeRecord, m api.When) (api.Point, error)
 	// Present returns the point of this moment, if that can take the place of a dump for a process of a release.
 	Present(ctx context.Context, k api.ServiceKey, release api.ReleaseID) (api.Point, bool)
 }

@@ -83,7 +83,7 @@ swap() {
 		"SELECT format('ALTER DATABASE %I RENAME TO %I', new, name) FROM $swaps \\gexec" 'COMMIT;'
 	code=$?
 	rm -f "$f"
-	wait
+	wait $!
 	test $code = 0 || fail 'the databases cannot be swapped; nothing was replaced'
 	swapped=yes
 }
@@ -218,12 +218,24 @@ import_failed() {
 	exit "$1"
 }
 
+# If this command is killed, psql would go on and commit. So its session is then ended, which rolls the import back.
+roll_back_if_killed() {
+	export PGAPPNAME="slipway_import_${work##*.}"
+	(
+		while test -e "$work" && kill -0 $$; do sleep 0.2; done
+		test ! -e "$work" || on "$POSTGRES_DB" -c "SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+			WHERE application_name = '$PGAPPNAME' AND pid <> pg_backend_pid()"
+		rm -rf "$work"
+	) </dev/null >/dev/null 2>&1 &
+}
+
 # import adds a dump to the database in one transaction. That needs a lock for each object, and thousands of tables need
 # more than a server has: those are loaded beside an empty database.
 import() {
 	check_import
 	test -z "${from_empty-}" || { replace; return; }
 	nested=yes
+	roll_back_if_killed
 	test -z "$key" || { import_server; return; }
 	load "$POSTGRES_DB" in_transaction plain 2>"$work/said" && { analyze "$POSTGRES_DB"; return; }
 	code=$?
