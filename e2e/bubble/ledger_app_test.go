@@ -88,6 +88,12 @@ func (s *ledgerApp) deployShop(copies int) {
 // deployImages deploys images that the registry really has, so that the app can be cloned, as staging.
 func (r *rack) deployImages(app api.AppName, text string, services ...string) {
 	r.t.Helper()
+	succeeded(r, r.promote(app, string(r.importImages(app, text, services...).Release)))
+}
+
+// importImages imports a build that has images for some services.
+func (r *rack) importImages(app api.AppName, text string, services ...string) api.BuildInfo {
+	r.t.Helper()
 	described, _ := json.Marshal(map[string]string{"manifest": text})
 	files := []string{"build.json", string(described)}
 	for _, service := range services {
@@ -106,7 +112,7 @@ func (r *rack) deployImages(app api.AppName, text string, services ...string) {
 			}
 		}
 	}
-	succeeded(r, r.promote(app, string(b.Release)))
+	return b
 }
 
 // data returns the record of the database, or that of the volume.
