@@ -216,9 +216,10 @@ func (c *call) json(v any, err error) error {
 	return nil
 }
 
-// ok sends "ok".
+// ok sends "ok". During `apps import` it sends nothing: the CLI would leave the answer unread and open another
+// connection, on which the rack would not recognise the command.
 func (c *call) ok(err error) error {
-	if err != nil {
+	if err != nil || c.conn.importsApp(c.app()) {
 		return err
 	}
 	io.WriteString(c.w, "ok\n")
