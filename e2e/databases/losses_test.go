@@ -35,7 +35,8 @@ func TestPostgresSaysWhatEachChangeLeavesBehind(t *testing.T) {
 	s.loses(engine.ToPoint, slot, name+" may get an earlier value: use the option settings",
 		"the unlogged table carts of database app becomes empty")
 	s.loses(engine.ToBackup, slot, name+undone, view)
-	s.loses(engine.ToImport, slot, name+undone)
+	s.sql("CREATE DATABASE attic")
+	s.loses(engine.ToImport, slot, name+undone, "the database attic is lost, unless the dump has it")
 	s.loses(engine.ToVersion, slot, name+undone, "ALTER SYSTEM SET max_locks_per_transaction"+undone, view)
 }
 
@@ -71,7 +72,8 @@ func TestMariaDBEnablesOnlyTheEventsThatWereEnabled(t *testing.T) {
 	source.sql("CREATE DEFINER = app@'%' EVENT `it's on`" + daily + "DO SELECT 1; CREATE EVENT off" + daily +
 		"DO SELECT 1; ALTER EVENT off DISABLE; CREATE TABLE prices (n int) WITH SYSTEM VERSIONING")
 	source.loses(engine.ToPoint, "the table app.prices loses its history")
-	source.loses(engine.ToImport)
+	source.must("MYSQL_PWD=$MARIADB_ROOT_PASSWORD mariadb -uroot -e 'CREATE DATABASE attic'", "")
+	source.loses(engine.ToImport, "the database attic is lost, unless the dump has it")
 
 	s := start(t, "mariadb")
 	s.must(s.tools.Rehearse, dump)

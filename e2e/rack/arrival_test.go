@@ -146,7 +146,9 @@ func TestAnAppArrivesFromConvox(t *testing.T) {
 		r.fails("run this command again", "import", "convox", r.export("third", third, needsRows, "nonsense;"), "--yes")
 		file := r.export("third", third, needsRows, ordersDump)
 		r.fails("exit", "import", "convox", file, "--yes", "--env", "START=false")
-		t.Log(r.Must("import", "convox", file, "--yes"))
+		r.In("CREATE TABLE repair ();").Must("resources", "console", "database", "-a", "third")
+		r.Must("import", "convox", file, "--yes")
+		r.awaitInWeb("third", `psql "$DATABASE_URL" -c 'TABLE repair'`, "0 rows") // the dump was not loaded again
 		r.hasArrived("third")
 		r.fails("exists already", "import", "convox", file, "--yes")
 	})
@@ -185,16 +187,23 @@ func (c *convox) importWithData(app, build, dump string) string {
 	if err := json.Unmarshal([]byte(c.call("POST", "/apps/"+app+"/releases", url.Values{"env": {"START=true"}})), &release); err != nil {
 		c.T.Fatal(err)
 	}
-	c.call("POST", "/apps/"+app+"/releases/"+release.ID+"/promote", nil)
+	leaveUnread := func(body string) { // as the CLI does, which costs it the connection
+		if body != "" {
+			c.http.CloseIdleConnections()
+		}
+	}
+	leaveUnread(c.call("POST", "/apps/"+app+"/releases/"+release.ID+"/promote", nil))
 	c.awaits("the promotion", 5*time.Minute, func() (string, bool) {
 		said := c.call("GET", "/apps/"+app, nil)
 		return said, strings.Contains(said, `"running"`) && strings.Contains(said, release.ID)
 	}, "why", "-a", app)
 	for _, resource := range [][2]string{{"cache", ""}, {"database", dump}} {
 		path := fmt.Sprintf("/apps/%s/resources/%s/data", app, resource[0])
-		if status, said := c.try("PUT", path, "", strings.NewReader(resource[1])); status != http.StatusOK {
+		status, said := c.try("PUT", path, "", strings.NewReader(resource[1]))
+		if status != http.StatusOK {
 			return said
 		}
+		leaveUnread(said)
 	}
 	return ""
 }

@@ -26,8 +26,8 @@ type Contents struct {
 	// Build describes the build that was active. Images are the file names of its images.
 	Build  exportedBuild
 	Images []string
-	// Dumps are the names of the resources whose data is in the archive.
-	Dumps []string
+	// Dumps has the size of each dump in the archive, by the name of its resource.
+	Dumps map[string]api.Bytes
 }
 
 // ExportedApp is app.json, the description of the app.
@@ -75,6 +75,7 @@ func Open(file string) (Contents, error) {
 
 // Read reads a whole archive, except for the images of its build.
 func (a *Contents) Read(r io.Reader) error {
+	a.Dumps = map[string]api.Bytes{}
 	err := EachFile(r, func(name string, r io.Reader) (err error) {
 		switch {
 		case name == "app.json":
@@ -90,13 +91,14 @@ func (a *Contents) Read(r io.Reader) error {
 		case name == BuildArchive:
 			return a.readBuild(r)
 		case dumpOf(name) != "":
-			if n, _ := io.CopyN(io.Discard, r, 1); n > 0 { // the dump of a cache is empty; EachFile reports an error
-				a.Dumps = append(a.Dumps, dumpOf(name))
+			n, err := io.Copy(io.Discard, r)
+			if n > 0 { // the dump of a cache may be empty
+				a.Dumps[dumpOf(name)] = api.Bytes(n)
 			}
+			return err
 		}
 		return nil
 	})
-	slices.Sort(a.Dumps)
 	if a.Env == nil {
 		a.Env = map[string]string{}
 	}

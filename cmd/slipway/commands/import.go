@@ -139,8 +139,8 @@ func (p *importPlan) checkApp(ctx context.Context, rack *client.Client, file str
 		return err
 	}
 	return api.Errorf(api.CodeConflict,
-		"app %q exists already and has builds; choose another name with -a, or deploy to it: slipway deploy -a %s", p.App,
-		p.App)
+		"app %q exists already and has builds, and is not an unfinished import of this file; "+
+			"choose another name with -a, or deploy to it: slipway deploy -a %s", p.App, p.App)
 }
 
 // hasServed reports whether the active release of an app has any services besides its resources.
@@ -238,7 +238,7 @@ func (p *importPlan) plan(f importFlags) {
 	for _, name := range slices.Sorted(maps.Keys(p.archive.App.Parameters)) {
 		p.skip("parameter "+name, "apps have no parameters; configure the app in the manifest")
 	}
-	for _, name := range p.archive.Dumps {
+	for _, name := range slices.Sorted(maps.Keys(p.archive.Dumps)) {
 		if !slices.Contains(p.dumps, api.ResourceName(name)) {
 			p.skip("data of resource "+name, "the app has no such database in the rack, or its URL points elsewhere")
 		}

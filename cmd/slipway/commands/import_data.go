@@ -20,7 +20,7 @@ func (p *importPlan) planData(m *manifest.Manifest) {
 	for _, r := range m.Resources {
 		switch {
 		case r.Service == nil || len(r.Service.Spec.Volumes) == 0:
-		case engines.Of(r.Kind()).Dump.Can() && slices.Contains(p.archive.Dumps, string(r.Name)):
+		case engines.Of(r.Kind()).Dump.Can() && p.archive.Dumps[string(r.Name)] > 0:
 			p.dumps = append(p.dumps, r.Name)
 		case engines.Of(r.Kind()).Dump.Can():
 			p.skip("data of resource "+string(r.Name), fmt.Sprintf("the archive has no dump, so it begins empty; "+
@@ -57,15 +57,21 @@ func (s CLI) importData(
 		return "", err
 	}
 	for _, name := range p.dumps {
-		err := s.LongStep("Loading the dump of "+string(name), func(line *shell.Activity) (string, error) {
+		err := s.LongStep("Loading the dump of "+string(name), func(line *shell.Activity) (detail string, _ error) {
 			r, err := s.awaitResource(ctx, rack, p.App, name, line)
 			if err != nil {
 				return "", err
 			}
-			if r.AWS != "" && loadedBefore { // its data cannot be replaced
-				return "an earlier attempt has loaded it", nil
+			loaded, err := loadedDump(ctx, rack, p.App, &r)
+			switch {
+			case err != nil:
+				return "", err
+			case loaded == p.archive.Dumps[string(name)], r.AWS != "" && loadedBefore:
+				return "kept what an earlier attempt has loaded", nil
+			case loaded > 0:
+				detail = "replaced the other dump of an earlier attempt; see: slipway volumes -a " + string(p.App)
 			}
-			return "", s.loadExported(ctx, rack, file, p.App, &r, line)
+			return detail, s.loadExported(ctx, rack, file, p.App, &r, line)
 		})
 		if err != nil {
 			return "", err
@@ -83,6 +89,18 @@ func failedAfterLoading(ctx context.Context, rack *client.Client, app api.AppNam
 	}), err
 }
 
+// loadedDump returns the size of the dump from which a database in the rack got its current data; 0 if there is none.
+func loadedDump(ctx context.Context, rack *client.Client, app api.AppName, r *api.ResourceInfo) (api.Bytes, error) {
+	records, err := rack.VolumeRecords(ctx, app)
+	for _, v := range records {
+		last := v.Restore
+		if v.Service == r.Service && last != nil && last.Import != nil && last.Into.Number == v.Current.Number {
+			return last.Import.Size, nil
+		}
+	}
+	return 0, err
+}
+
 // awaitResource waits while a resource starts. AWS takes minutes to create a database.
 func (s CLI) awaitResource(
 	ctx context.Context, rack *client.Client, app api.AppName, name api.ResourceName, line *shell.Activity,
@@ -97,7 +115,7 @@ func (s CLI) awaitResource(
 	return r, err
 }
 
-// loadExported loads the dump of a resource from an archive. In the rack, it replaces what an earlier attempt has left.
+// loadExported loads the dump of a resource from an archive.
 func (s CLI) loadExported(
 	ctx context.Context, rack *client.Client, file string, app api.AppName, r *api.ResourceInfo, line *shell.Activity,
 ) error {

@@ -13,6 +13,7 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
+	"slipway/internal/engines"
 )
 
 const importHelp = "Import a dump into a database. The dump can be plain or gzipped SQL or, for\n" +
@@ -52,7 +53,7 @@ func (s CLI) importResourceCommand() *cobra.Command {
 			return shell.Usage("standard input is a terminal; name a file with -f")
 		}
 		return s.withResource(func(ctx context.Context, rack *client.Client, app api.AppName, r api.ResourceInfo) error {
-			return s.importDump(ctx, rack, app, r.Name, options, bufio.NewReader(in))
+			return s.importDump(ctx, rack, app, &r, options, bufio.NewReader(in))
 		})(cmd.Context(), args)
 	}
 	s.AskFirst(c, func(ctx context.Context, args []string) (string, error) {
@@ -78,9 +79,10 @@ func (s CLI) importResourceCommand() *cobra.Command {
 
 // importDump uploads a dump, waits for its import, and says how to undo it.
 func (s CLI) importDump(
-	ctx context.Context, rack *client.Client, app api.AppName, name api.ResourceName, options api.ImportOptions,
+	ctx context.Context, rack *client.Client, app api.AppName, r *api.ResourceInfo, options api.ImportOptions,
 	dump *bufio.Reader,
 ) error {
+	name := r.Name
 	var op api.Operation
 	var now api.VolumeStatus
 	err := s.LongStep("Importing into "+string(name), func(line *shell.Activity) (_ string, err error) {
@@ -88,16 +90,16 @@ func (s CLI) importDump(
 			return "", api.Errorf(api.CodeInvalid, "the dump is empty")
 		}
 		line.Show("sending and loading the dump")
-		if op, err = rack.BeginImport(ctx, app, name, options, dump); err != nil || op.ID == "" {
+		op, err = rack.BeginImport(ctx, app, name, options, dump)
+		if err != nil && ctx.Err() != nil && !options.Replace {
+			return "", addingWork(app, r).Abandon(ctx, err)
+		}
+		if err != nil || op.ID == "" {
 			return "", err
 		}
 		now, err = s.awaitData(ctx, rack, &op, line)
 		return "", err
 	})
-	if err != nil && ctx.Err() != nil && !options.Replace {
-		fmt.Fprintf(s.Err, "Postgres rolls an unfinished import back. Other databases finish loading a dump that they "+
-			"have received whole; to stop that, end its session: slipway resources top %s -a %s\n", name, app)
-	}
 	if err != nil || op.ID == "" {
 		return err
 	}
@@ -107,4 +109,16 @@ func (s CLI) importDump(
 	s.sayKept(&now, string(name))
 	s.adviseRackBackup()
 	return nil
+}
+
+// addingWork says what becomes of an import that adds, if its command is interrupted.
+func addingWork(app api.AppName, r *api.ResourceInfo) *shell.Work {
+	work := &shell.Work{What: "the import into " + string(r.Name)}
+	if engines.Of(r.Type).Dump.InTransaction {
+		work.Then = "the import is rolled back, unless it was about to finish"
+	} else {
+		work.Then = fmt.Sprintf("the import continues if the whole dump had arrived; to stop it, end its session: "+
+			"slipway resources top %s -a %s", r.Name, app)
+	}
+	return work
 }

@@ -54,7 +54,7 @@ func (s *Shell) Await(ctx context.Context, w *Work, every time.Duration, look fu
 	if ended && ctx.Err() == nil {
 		return err
 	}
-	return w.abandon(ctx, err)
+	return w.Abandon(ctx, err)
 }
 
 // Follow is Await for a call that blocks until the work has ended. The functions of w run in another goroutine.
@@ -74,7 +74,7 @@ func (s *Shell) Follow(ctx context.Context, w *Work, follow func(context.Context
 	if why := <-gaveUp; err != nil && IsAbandoned(why) {
 		return why
 	}
-	return w.abandon(ctx, err)
+	return w.Abandon(ctx, err)
 }
 
 // FollowStream is Follow for a call that can be repeated after a lost connection; see Retry.

@@ -87,8 +87,8 @@ func (e *abandoned) Unwrap() error { return e.cause }
 // IsAbandoned reports whether an error means that a command has stopped waiting, and not that its work has failed.
 func IsAbandoned(err error) bool { return errors.As(err, new(*abandoned)) }
 
-// abandon adds the work to the error of a wait that was interrupted, or has lost the rack.
-func (w *Work) abandon(ctx context.Context, err error) error {
+// Abandon adds the work to the error of a wait that was interrupted, or has lost the rack.
+func (w *Work) Abandon(ctx context.Context, err error) error {
 	switch code := api.CodeOf(err); {
 	case err == nil:
 		return nil

@@ -32,12 +32,13 @@ END
 }
 
 server_losses() {
-	on postgres -v change="$change" -v altered="$altered" -v slots="$slots" <<'END'
+	on postgres -v change="$change" -v altered="$altered" -v slots="$slots" <<'END' || return 1
 SELECT 'the replication slot ' || slot_name || ' is lost' :slots;
 SELECT 'ALTER SYSTEM SET ' || name || CASE :'change' WHEN 'point' THEN ' may get an earlier value' ELSE ' is undone' END
 	|| ': use the option settings'
 FROM (:altered) a WHERE NOT CASE :'change' WHEN 'version' THEN safe ELSE carried END ORDER BY 1;
 END
+	test "$change" != import || other_databases | sed 's/.*/the database & is lost, unless the dump has it/'
 }
 
 # The log has no rows of unlogged tables. A dump has no rows of materialized views, and creates subscriptions disabled.
