@@ -74,7 +74,10 @@ func (w *writers) undo(said string) {
 	if m[2] != "" {
 		args = slices.Insert(args, len(args)-1, m[2])
 	}
-	w.Must(args...)
+	w.Await("the way back", 2*time.Minute, func() (string, bool) { // the archive is a few seconds behind
+		out, code := w.Slipway(args...)
+		return out, code == 0
+	})
 }
 
 // importsOutsideTheLog: a restore to the latest moment has a dump that turns off the binary log. A failed import loses

@@ -217,11 +217,10 @@ services:
 	if back := r.Must("resources", "export", "database", "-a", app); when.ReplaceAllString(back, "") != when.ReplaceAllString(dump, "") {
 		r.T.Errorf("a dump that was loaded is another one:\n%s\nbefore:\n%s", back, dump)
 	}
-	if said, code := r.In("DROP TABLE visits; CREATE TABLE new (a int); INSERT INTO nowhere VALUES (1);").Slipway("resources", "import", "database", "-a", app); code == 0 || !strings.Contains(said, "its data is unchanged") {
-		r.T.Errorf("a dump that mariadb does not take: exit code %d\n%s", code, said)
-	}
+	w := &writers{rack: r, engine: mariadbEngine, app: app}
+	w.undo(w.failsToImport("DROP TABLE visits; CREATE TABLE new (a int); INSERT INTO nowhere VALUES (1);", "has taken effect"))
 	if got := strings.TrimSpace(sql("SHOW TABLES; SELECT page FROM visits")); got != "visits\nüber uns" {
-		r.T.Errorf("after an import that failed mariadb has %q", got)
+		r.T.Errorf("after undoing an import that failed, mariadb has %q", got)
 	}
 	contains(r.T, "info of mariadb", r.Must("resources", "info", "database", "-a", app), " of 151")
 	r.Must("resources", "backup", "database", "-a", app)

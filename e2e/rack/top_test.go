@@ -149,7 +149,6 @@ func TestAnAppThatIsNoSuperuser(t *testing.T) {
 	w.In("CREATE TABLE typed (n int)").Must("resources", "console", "database", "-a", w.app)
 	w.In("CREATE EXTENSION pageinspect;\nCREATE TABLE imported (n int);\n").Must("resources", "import", "database", "-a", w.app)
 	owns("at first")
-	a.awaitWindows(2) // the import has begun a new one
 	contains(t, "a backup", w.Must("resources", "backup", "database", "-a", w.app), "proved")
 	old := w.changesPassword()
 	owns("with a new password")

@@ -46,6 +46,15 @@ func (v *connState) importsApp(app api.AppName) bool {
 	return v.importing.built && v.importing.app == app
 }
 
+// okOrSilent is ok, but sends nothing during `apps import`. The CLI would leave the answer unread and open another
+// connection, on which the rack would not recognise the command.
+func (c *call) okOrSilent(err error) error {
+	if c.conn.importsApp(c.app()) {
+		return err
+	}
+	return c.ok(err)
+}
+
 // createApp also accepts the name of an app whose import has failed, so that `apps import` can be run again.
 func createApp(c *call) error {
 	name := api.AppName(c.text("name"))

@@ -59,7 +59,7 @@ func releaseRoutes() []route {
 			},
 			serve: func(c *call) error {
 				_, err := c.rack.Promote(c, c.app(), c.text("id"))
-				return c.ok(err)
+				return c.okOrSilent(err)
 			},
 		},
 	}

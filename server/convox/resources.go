@@ -87,7 +87,7 @@ func importResource(c *call) error {
 	if _, err := dump.Peek(1); errors.Is(err, io.EOF) {
 		r, err := c.rack.Resource(c, c.app(), c.resource())
 		if err != nil || hasNoDump(r) || c.conn.importsApp(c.app()) && engines.Of(r.Type).Cache {
-			return c.ok(err)
+			return c.okOrSilent(err)
 		}
 	} else if err != nil {
 		return api.Errorf(api.CodeInvalid, "the dump cannot be read: %w", err)
@@ -95,5 +95,5 @@ func importResource(c *call) error {
 	if !c.conn.importsApp(c.app()) {
 		return c.ok(c.rack.Import(c, c.app(), c.resource(), dump))
 	}
-	return c.ok(c.replaceData(dump))
+	return c.okOrSilent(c.replaceData(dump))
 }

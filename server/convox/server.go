@@ -216,10 +216,9 @@ func (c *call) json(v any, err error) error {
 	return nil
 }
 
-// ok sends "ok". During `apps import` it sends nothing: the CLI would leave the answer unread and open another
-// connection, on which the rack would not recognise the command.
+// ok sends "ok".
 func (c *call) ok(err error) error {
-	if err != nil || c.conn.importsApp(c.app()) {
+	if err != nil {
 		return err
 	}
 	io.WriteString(c.w, "ok\n")
