@@ -12,7 +12,7 @@ import (
 )
 
 // CopyData streams the export of a resource into the import of another one of the same app, and returns the size of the
-// dump. If the export or the import fails, the other resource keeps its data.
+// dump. If the export or the import fails, the other resource keeps its data, or the error says how to restore that.
 func (c *Client) CopyData(ctx context.Context, app api.AppName, from, to api.ResourceName) (api.Bytes, error) {
 	source, err := c.Resource(ctx, app, from)
 	if err != nil {

@@ -28,7 +28,8 @@ func (s CLI) copyResourceCommand() *cobra.Command {
 		Long: "Copy the data from one of the app's databases into another, for example to move\n" +
 			"it to AWS. This is like running `slipway resources export` and then\n" +
 			"`slipway resources import`, but needs no file on your machine. If the copy\n" +
-			"fails, the target keeps the data that it had before.\n\n" +
+			"fails, the target keeps the data that it had before. MySQL and MariaDB in the\n" +
+			"rack may keep a part of the copy, and the error says how to undo that.\n\n" +
 			"The target should be empty. Postgres refuses tables that already exist, MySQL\n" +
 			"and MariaDB replace them, and Redis and Valkey refuse a target that has any\n" +
 			"data. Redis and Valkey can be copied within the rack.\n\n" +
