@@ -278,6 +278,32 @@ func (h *headers) Read(p []byte) (int, error) {
 	return n, nil
 }
 
+// liveHeap returns the bytes that are in use. It leaves out garbage, whose amount depends on GOGC and on timing.
+func liveHeap() int64 {
+	var stats goruntime.MemStats
+	goruntime.GC()
+	goruntime.ReadMemStats(&stats)
+	return int64(stats.HeapAlloc)
+}
+
+// heapSampler records the largest live heap while an archive is read.
+type heapSampler struct {
+	archive   io.Reader
+	unsampled int // bytes
+	most      int64
+}
+
+// Read implements io.Reader.
+func (s *heapSampler) Read(p []byte) (int, error) {
+	n, err := s.archive.Read(p)
+	s.unsampled += n
+	if s.unsampled >= 4<<20 {
+		s.unsampled = 0
+		s.most = max(s.most, liveHeap())
+	}
+	return n, err
+}
+
 // TestUnpackBoundsWhatItCannotCount: an archive that never ends is refused before it uses too much memory.
 func TestUnpackBoundsWhatItCannotCount(t *testing.T) {
 	need.Time(t)
@@ -292,15 +318,13 @@ func TestUnpackBoundsWhatItCannotCount(t *testing.T) {
 		"headers":     {globalHeaders(), unpackLimits{Size: api.MiB, Entries: 1000}, "when it is decompressed"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var before, after goruntime.MemStats
-			goruntime.GC()
-			goruntime.ReadMemStats(&before)
-			_, err := unpack(t.Context(), c.archive, t.TempDir(), c.limits)
-			goruntime.ReadMemStats(&after)
+			before := liveHeap()
+			archive := &heapSampler{archive: c.archive, most: before}
+			_, err := unpack(t.Context(), archive, t.TempDir(), c.limits)
 			if api.CodeOf(err) != api.CodeExhausted || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("code %q, want exhausted with %q: %v", api.CodeOf(err), c.want, err)
 			}
-			if grown := int64(after.HeapSys) - int64(before.HeapSys); grown > 512<<20 {
+			if grown := archive.most - before; grown > 256<<20 {
 				t.Errorf("the heap grew by %d MiB", grown>>20)
 			}
 		})
