@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"time"
 
 	"slipway/api"
@@ -120,11 +119,7 @@ func (r *Runner) archiveKeepsUp(ctx context.Context, record *api.VolumeRecord, a
 
 // backUpForImport makes a backup, and waits for its proof.
 func (r *Runner) backUpForImport(ctx context.Context, record *api.VolumeRecord, author string) (api.BackupID, error) {
-	idle := func(v *state.View) bool {
-		return !slices.ContainsFunc(v.Backups(record.App, record.Service),
-			func(b *api.Backup) bool { return b.Status == api.BackupRunning })
-	}
-	v, err := term.Await(ctx, r.cfg.Store, idle)
+	v, err := r.awaitBackups(ctx, record)
 	if err != nil {
 		return "", err
 	}
@@ -138,7 +133,7 @@ func (r *Runner) backUpForImport(ctx context.Context, record *api.VolumeRecord, 
 	if err := r.put(ctx, b); err != nil {
 		return "", err
 	}
-	if v, err = term.Await(ctx, r.cfg.Store, idle); err != nil {
+	if v, err = r.awaitBackups(ctx, record); err != nil {
 		return "", err
 	}
 	switch made, ok := v.Backup(state.BackupName(&b)); {

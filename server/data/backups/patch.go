@@ -51,11 +51,7 @@ func (r *Runner) patch(ctx context.Context, record *api.VolumeRecord) error {
 
 // backUpForPatch returns nil once the patch has a usable backup.
 func (r *Runner) backUpForPatch(ctx context.Context, record *api.VolumeRecord) error {
-	idle := func(v *state.View) bool {
-		return !slices.ContainsFunc(v.Backups(record.App, record.Service),
-			func(b *api.Backup) bool { return b.Status == api.BackupRunning })
-	}
-	if _, err := term.Await(ctx, r.cfg.Store, idle); err != nil {
+	if _, err := r.awaitBackups(ctx, record); err != nil {
 		return err
 	}
 	begin := state.BackUpForPatch{
@@ -64,7 +60,7 @@ func (r *Runner) backUpForPatch(ctx context.Context, record *api.VolumeRecord) e
 	if err := term.Do(ctx, r.cfg.Store, r.cfg.Now, begin); err != nil {
 		return fmt.Errorf("its backup could not start: %w", err)
 	}
-	v, err := term.Await(ctx, r.cfg.Store, idle)
+	v, err := r.awaitBackups(ctx, record)
 	if err != nil {
 		return err
 	}
@@ -76,4 +72,12 @@ func (r *Runner) backUpForPatch(ctx context.Context, record *api.VolumeRecord) e
 		return api.Errorf(api.CodeConflict, "its backup failed: %s", why)
 	}
 	return nil
+}
+
+// awaitBackups waits until no backup of a volume or database is running.
+func (r *Runner) awaitBackups(ctx context.Context, record *api.VolumeRecord) (*state.View, error) {
+	return term.Await(ctx, r.cfg.Store, func(v *state.View) bool {
+		return !slices.ContainsFunc(v.Backups(record.App, record.Service),
+			func(b *api.Backup) bool { return b.Status == api.BackupRunning })
+	})
 }
