@@ -16,11 +16,17 @@ type DeploymentPlan struct {
 	Data     []PlannedData    `json:"data,omitempty" since:"14"`
 	// Offline lists the app's public services if the deployment leaves it without any.
 	Offline []ServiceName `json:"offline,omitempty" since:"14"`
+	// Timers, Hooks and Guesses are the app's cron jobs, its hooks, and what has changed in the derivation of its
+	// manifest. Migration is set for a rollback across a migration.
+	Timers    []PlannedTimer    `json:"timers,omitempty" since:"15"`
+	Hooks     []PlannedHook     `json:"hooks,omitempty" since:"15"`
+	Guesses   []PlannedGuess    `json:"guesses,omitempty" since:"15"`
+	Migration *PlannedMigration `json:"migration,omitempty" since:"15"`
 	// Confirmed means that somebody has agreed to the plan's losses, or that the app's data is disposable.
 	Confirmed bool `json:"confirmed,omitzero" since:"14"`
 }
 
-// PlanAction is what a deployment does to a service or to data. Later versions may add actions.
+// PlanAction is what a deployment does to a part of an app. Later versions may add actions.
 type PlanAction string
 
 // The actions for services.
@@ -39,6 +45,18 @@ const (
 	PlanDetach   PlanAction = "detach"   // it is kept, but no service uses it any more
 	PlanReattach PlanAction = "reattach" // detached data is used again
 	PlanCarry    PlanAction = "carry"    // it is carried over to a new name
+)
+
+// The actions for cron jobs, hooks and guesses, besides PlanKeep and PlanRemove.
+const (
+	PlanAdd    PlanAction = "add"
+	PlanChange PlanAction = "change"
+)
+
+// The actions of lines that describe a consequence of a deployment. They appear only in a PlanLine.
+const (
+	PlanDowntime PlanAction = "downtime" // a service is unavailable for a moment
+	PlanNote     PlanAction = "note"     // a rollback does not undo a migration
 )
 
 // ImageChange says why a service gets another image.
@@ -66,6 +84,8 @@ type PlannedService struct {
 	Digest      string      `json:"digest,omitempty" since:"14"`
 	// Changes names the settings that differ, without their values.
 	Changes []string `json:"changes,omitempty" since:"14"`
+	// Downtime says why the service is unavailable while it restarts; "" if it stays available.
+	Downtime string `json:"downtime,omitempty" since:"15"`
 }
 
 // PlannedData is the part of a plan about one resource or volume.
@@ -101,9 +121,10 @@ func (p *DeploymentPlan) Detached() []PlannedData {
 	return slices.DeleteFunc(slices.Clone(p.Data), func(d PlannedData) bool { return d.Action != PlanDetach })
 }
 
-// Destructive reports whether the plan detaches data or removes the last public service. p may be nil.
+// Destructive reports whether the plan needs consent: it detaches data, removes the last public service, drops a cron
+// job that nobody has removed, or runs a guessed hook on a live app for the first time. p may be nil.
 func (p *DeploymentPlan) Destructive() bool {
-	return p != nil && len(p.Offline)+len(p.Detached()) > 0
+	return p != nil && len(p.Offline)+len(p.Detached())+len(p.LostTimers())+len(p.UntriedHooks()) > 0
 }
 
 // Losses describes why a plan is destructive, in words that follow "this deployment"; "" if it is not.
@@ -120,6 +141,12 @@ func (p *DeploymentPlan) Losses() string {
 			services = append(services, string(name))
 		}
 		parts = append(parts, "removes the app's last public service ("+strings.Join(services, ", ")+")")
+	}
+	for _, t := range p.LostTimers() {
+		parts = append(parts, "drops the cron job "+string(t.Name))
+	}
+	for _, h := range p.UntriedHooks() {
+		parts = append(parts, fmt.Sprintf("runs the guessed command %q for the first time, as the %s", h.Command, h.name()))
 	}
 	return strings.Join(parts, ", and ")
 }
@@ -152,6 +179,12 @@ func (p *DeploymentPlan) Consent() Consent {
 	for _, name := range p.Offline {
 		losses = append(losses, string(name))
 	}
+	for _, t := range p.LostTimers() {
+		losses = append(losses, fmt.Sprintf("timer %q", t.Name))
+	}
+	for _, h := range p.UntriedHooks() {
+		losses = append(losses, fmt.Sprintf("hook %q %q %q", h.Service, h.Hook, h.Command))
+	}
 	slices.Sort(losses)
 	return Consent(fmt.Sprintf("%.12x", sha256.Sum256([]byte(strings.Join(losses, "\n")))))
 }
@@ -162,19 +195,39 @@ type PlanLine struct {
 	Name, Detail string
 }
 
-// Lines describes the plan's services, and then its data. p may be nil.
+// Lines describes the plan's services, data, cron jobs, hooks and guesses, and then its consequences. A line that
+// changes nothing has the action PlanKeep. p may be nil.
 func (p *DeploymentPlan) Lines() (lines []PlanLine) {
 	if p == nil {
 		return nil
 	}
 	for _, s := range p.Services {
-		lines = append(lines, PlanLine{s.Action, string(cmp.Or(s.RenamedTo, s.Service.Resource())), s.detail()})
+		lines = append(lines, PlanLine{s.Action, s.name(), s.detail()})
 	}
 	for _, d := range p.Data {
 		lines = append(lines, PlanLine{d.Action, d.Name, d.detail()})
 	}
+	for _, t := range p.Timers {
+		lines = append(lines, t.line())
+	}
+	for _, h := range p.Hooks {
+		lines = append(lines, h.line())
+	}
+	for _, g := range p.Guesses {
+		lines = append(lines, g.line())
+	}
+	for _, s := range p.Services {
+		if s.Downtime != "" {
+			lines = append(lines, PlanLine{PlanDowntime, s.name(), s.Downtime})
+		}
+	}
+	if p.Migration != nil {
+		lines = append(lines, PlanLine{PlanNote, "migration", p.Migration.String()})
+	}
 	return lines
 }
+
+func (s PlannedService) name() string { return string(cmp.Or(s.RenamedTo, s.Service.Resource())) }
 
 func (s PlannedService) detail() string {
 	var parts []string

@@ -22,6 +22,14 @@ type Held struct {
 	// SourceDate is the date of the last commit, if that was over a year old at the first deployment. It selects the
 	// language version when no file names one.
 	SourceDate time.Time `json:"source_date,omitzero" since:"14"`
+	// Decisions are the guesses that led to Derived and Files. They are unknown for what version 0.5 derived.
+	Decisions []Guess `json:"decisions,omitempty" since:"15"`
+}
+
+// Guess is something that was concluded from a source without a manifest, and the evidence for it.
+type Guess struct {
+	What string `json:"what,omitempty" since:"15"`
+	From string `json:"from,omitempty" since:"15"`
 }
 
 // ManifestChangeKind says what a change of a manifest does. Later versions may add kinds.

@@ -16,8 +16,18 @@ func WithConsent(ctx context.Context, c api.Consent) context.Context { return pb
 func (c *Client) PlanDeployment(
 	ctx context.Context, app api.AppName, manifest string, set map[string]string,
 ) (api.WhatIf, error) {
-	return one[api.WhatIf](c.rpc.WhatIf(ctx,
-		&pb.WhatIfRequest{App: string(app), Change: &pb.WhatIfRequest_Deploy{Deploy: manifest}, Plan: true, Set: set}))
+	return c.PlanHeldDeployment(ctx, app, manifest, nil, set)
+}
+
+// PlanHeldDeployment is PlanDeployment for a manifest that the rack would hold. held is that of Build, and may be nil.
+func (c *Client) PlanHeldDeployment(
+	ctx context.Context, app api.AppName, manifest string, held *api.Held, set map[string]string,
+) (api.WhatIf, error) {
+	r := &pb.WhatIfRequest{App: string(app), Change: &pb.WhatIfRequest_Deploy{Deploy: manifest}, Plan: true, Set: set}
+	if held != nil {
+		r.Held = pb.Marshal(held)
+	}
+	return one[api.WhatIf](c.rpc.WhatIf(ctx, r))
 }
 
 // planFormat is the first format of a rack whose deployments have plans.

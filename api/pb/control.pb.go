@@ -5216,6 +5216,7 @@ type WhatIfRequest struct {
 	Change        isWhatIfRequest_Change `protobuf_oneof:"change"`
 	Plan          bool                   `protobuf:"varint,7,opt,name=plan,proto3" json:"plan,omitempty"`                                                                        // only with deploy: the answer has the plan of the deployment
 	Set           map[string]string      `protobuf:"bytes,8,rep,name=set,proto3" json:"set,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // only with plan: variables that would be set first
+	Held          []byte                 `protobuf:"bytes,9,opt,name=held,proto3" json:"held,omitempty"`                                                                         // only with plan: api.Held, if the manifest is in no file
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5319,6 +5320,13 @@ func (x *WhatIfRequest) GetPlan() bool {
 func (x *WhatIfRequest) GetSet() map[string]string {
 	if x != nil {
 		return x.Set
+	}
+	return nil
+}
+
+func (x *WhatIfRequest) GetHeld() []byte {
+	if x != nil {
+		return x.Held
 	}
 	return nil
 }
@@ -10055,7 +10063,7 @@ const file_control_proto_rawDesc = "" +
 	"\rWhyNotRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n" +
 	"\aservice\x18\x02 \x01(\tR\aservice\x12\x12\n" +
-	"\x04node\x18\x03 \x01(\tR\x04node\"\xee\x02\n" +
+	"\x04node\x18\x03 \x01(\tR\x04node\"\x82\x03\n" +
 	"\rWhatIfRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12!\n" +
 	"\vremove_node\x18\x02 \x01(\tH\x00R\n" +
@@ -10066,7 +10074,8 @@ const file_control_proto_rawDesc = "" +
 	"\x05scale\x18\x05 \x01(\v2\x14.slipway.v1.NewScaleH\x00R\x05scale\x12\x18\n" +
 	"\x06deploy\x18\x06 \x01(\tH\x00R\x06deploy\x12\x12\n" +
 	"\x04plan\x18\a \x01(\bR\x04plan\x124\n" +
-	"\x03set\x18\b \x03(\v2\".slipway.v1.WhatIfRequest.SetEntryR\x03set\x1a6\n" +
+	"\x03set\x18\b \x03(\v2\".slipway.v1.WhatIfRequest.SetEntryR\x03set\x12\x12\n" +
+	"\x04held\x18\t \x01(\fR\x04held\x1a6\n" +
 	"\bSetEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\b\n" +

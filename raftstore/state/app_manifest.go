@@ -62,7 +62,9 @@ func (v *View) StoredWithBuild(h *api.Held) *api.Held {
 	if h == nil || v.format < FormatV05 {
 		return nil
 	}
-	return &api.Held{Files: h.Files, Derived: h.Derived, Edits: h.Edits, SourceDate: h.SourceDate}
+	return &api.Held{
+		Files: h.Files, Derived: h.Derived, Edits: h.Edits, SourceDate: h.SourceDate, Decisions: h.Decisions,
+	}
 }
 
 // HeldAt returns what the rack holds for an app while a build with a held manifest is live.
