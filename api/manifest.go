@@ -24,6 +24,8 @@ type Held struct {
 	SourceDate time.Time `json:"source_date,omitzero" since:"14"`
 	// Decisions are the guesses that led to Derived and Files. They are unknown for what version 0.5 derived.
 	Decisions []Guess `json:"decisions,omitempty" since:"15"`
+	// HookDeclared means that the hook in Derived is no guess: the user wrote it into a file such as Procfile.
+	HookDeclared bool `json:"hook_declared,omitzero" since:"15"`
 }
 
 // Guess is something that was concluded from a source without a manifest, and the evidence for it.

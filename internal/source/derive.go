@@ -57,7 +57,10 @@ func (r Request) lookOptions(ctx context.Context, s Terminal, held api.Held) det
 	default:
 		o = GitFacts(ctx, s, r.Dir)
 	}
-	o.Supplied = suppliedVariables(held.Manifest)
+	if m, err := manifest.Load(held.Manifest, manifest.Options{SkipRequired: true, AllowPrivileged: true}); err == nil {
+		o.Supplied = suppliedVariables(m)
+		o.HasDatabase = held.Settled && slices.ContainsFunc(m.Resources, isSQL)
+	}
 	isService := edit.Has(cmp.Or(held.Derived, held.Manifest), "services", detect.MongoName)
 	if held.Settled && (isService || edit.Has(held.Manifest, "resources", detect.MongoName)) {
 		o.MongoService = &isService
@@ -67,11 +70,7 @@ func (r Request) lookOptions(ctx context.Context, s Terminal, held api.Held) det
 
 // suppliedVariables returns the variables that the resources of a manifest fill. A user who set one of them would
 // replace the resource.
-func suppliedVariables(text string) (names []string) {
-	m, err := manifest.Load(text, manifest.Options{SkipRequired: true, AllowPrivileged: true})
-	if err != nil {
-		return nil
-	}
+func suppliedVariables(m *manifest.Manifest) (names []string) {
 	for _, s := range m.Services {
 		for _, link := range s.Links {
 			names = append(names, link.Env...)
@@ -79,6 +78,8 @@ func suppliedVariables(text string) (names []string) {
 	}
 	return names
 }
+
+func isSQL(r manifest.Resource) bool { return api.HasArchive(r.Type) }
 
 // GitFacts returns what git knows about a directory: the files such as .env that it tracks, and the day of the last
 // change if that is over a year ago. Outside a repository it knows nothing.
@@ -158,9 +159,17 @@ func (m *ManifestFile) derive(r Request, p *detect.Proposal) error {
 		p.Checks = slices.DeleteFunc(p.Checks, func(c string) bool { return c == p.PortCheck })
 	}
 	held.Files = p.Files()
+	held.Decisions, held.HookDeclared = guessesOf(p), p.HookDeclared
 	*m.Held, m.Warnings = held, append(m.Warnings, notes...)
 	m.Proposal = &Proposal{Decisions: p.Decisions, Checks: p.Checks, First: !held.Settled}
 	return nil
+}
+
+func guessesOf(p *detect.Proposal) (guesses []api.Guess) {
+	for _, d := range p.Decisions {
+		guesses = append(guesses, api.Guess(d))
+	}
+	return guesses
 }
 
 func setsPort(c api.ManifestChange) bool { return c.Kind == api.SetPort }

@@ -64,6 +64,7 @@ func (v *View) StoredWithBuild(h *api.Held) *api.Held {
 	}
 	return &api.Held{
 		Files: h.Files, Derived: h.Derived, Edits: h.Edits, SourceDate: h.SourceDate, Decisions: h.Decisions,
+		HookDeclared: h.HookDeclared,
 	}
 }
 

@@ -47,7 +47,7 @@ func (f *form) askConsent(err error) {
 	}
 	f.Danger = true
 	f.Fields = append([]field{
-		{Name: "accept", Kind: "checkbox", Label: "Deploy anyway. No data is deleted."},
+		{Name: "accept", Kind: "checkbox", Label: "Deploy anyway"},
 		{Name: "consent", Kind: "hidden", Value: api.ObjectOf(err)},
 	}, f.Fields...)
 }

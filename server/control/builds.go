@@ -155,7 +155,7 @@ func (s *Server) checkBuild(
 		build.Options.Consent = releases.StoredConsent(v, cmp.Or(build.Options.Consent, pb.Consent(ctx)))
 	}
 	if err == nil && build.Options.Promote {
-		err = s.reviewBuild(v, a, build, len(r.GetHeld()) > 0)
+		err = s.reviewBuild(v, a, build, r)
 	}
 	return v, build, err
 }

@@ -11,18 +11,30 @@ import (
 )
 
 // reviewBuild refuses a build whose deployment needs consent, so that nobody waits for a build to be asked. The
-// deployment is reviewed again when the build ends. held means that the rack holds the build's manifest.
-func (s *Server) reviewBuild(v *state.View, a *api.App, b *api.Build, held bool) error {
+// deployment is reviewed again when the build ends.
+func (s *Server) reviewBuild(v *state.View, a *api.App, b *api.Build, r *pb.CreateBuildRequest) error {
 	if a.Deployment == "" || b.Options.Consent == api.ConsentNone && !a.DataLocked {
 		return nil
 	}
-	next, err := s.releases.Unbuilt(v, a, b)
+	next, err := s.unbuilt(v, a, *b, r)
 	if err != nil {
 		return err
 	}
-	next.Held = held
 	_, _, err = releases.Review(v, next, b.Options.Consent)
 	return err
+}
+
+// unbuilt returns the release that a request for a build would lead to. The build is not stored yet, so it lacks what
+// the rack would hold with it.
+func (s *Server) unbuilt(
+	v *state.View, a *api.App, b api.Build, r *pb.CreateBuildRequest,
+) (releases.Candidate, error) {
+	held, err := heldOf(v, r)
+	if err != nil {
+		return releases.Candidate{}, err
+	}
+	b.Held, b.Stored = held != nil, v.StoredWithBuild(held)
+	return s.releases.Unbuilt(v, a, &b)
 }
 
 // dryRun returns the plan for deploying a manifest. A plan tells whether variables have certain values, so it is nil
@@ -38,7 +50,9 @@ func (s *Server) dryRun(ctx context.Context, v *state.View, r *pb.WhatIfRequest)
 	if err != nil {
 		return nil, err
 	}
-	asked := &pb.CreateBuildRequest{Manifest: r.GetDeploy(), Options: pb.Marshal(api.BuildOptions{Promote: true})}
+	asked := &pb.CreateBuildRequest{
+		Manifest: r.GetDeploy(), Held: r.GetHeld(), Options: pb.Marshal(api.BuildOptions{Promote: true}),
+	}
 	id := api.NewIDs(s.cfg.Rand()).Build()
 	b, err := s.releases.NewBuild(v, a, id, asked, releases.Draft{Files: files, More: r.GetSet()})
 	if err != nil {
@@ -47,7 +61,7 @@ func (s *Server) dryRun(ctx context.Context, v *state.View, r *pb.WhatIfRequest)
 	if err := s.releases.CheckVersions(ctx, v, name, b.Services, nil); err != nil {
 		return nil, err
 	}
-	next, err := s.releases.Unbuilt(v, a, b)
+	next, err := s.unbuilt(v, a, *b, asked)
 	if err != nil {
 		return nil, err
 	}

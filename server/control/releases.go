@@ -140,7 +140,8 @@ func (s *Server) deploy(
 		req.consent = api.ConsentAsk
 	}
 	v = s.cfg.Store.View()
-	if cmd.Deployment.Plan, _, err = releases.Review(v, releases.Candidate{Release: release}, req.consent); err != nil {
+	next := releases.Candidate{Release: release, Back: cmd.AtOnce}
+	if cmd.Deployment.Plan, _, err = releases.Review(v, next, req.consent); err != nil {
 		return nil, err
 	}
 	if plan := cmd.Deployment.Plan; plan != nil { // a plan that was refused as outdated is made again

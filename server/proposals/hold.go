@@ -57,7 +57,7 @@ func (rn *Runner) HoldBuild(b *api.Build, end state.EndBuild) (state.Command, er
 
 // candidate returns the release that a command deploys, with the images of its new build if it has one.
 func candidate(cmd *state.CarryOut, r *api.Release) releases.Candidate {
-	next := releases.Candidate{Release: r}
+	next := releases.Candidate{Release: r, Build: cmd.Build, Back: cmd.Deployment.AtOnce}
 	if cmd.Build != nil {
 		next.Images = cmd.Build.Images
 	}

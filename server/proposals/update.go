@@ -43,7 +43,7 @@ func (rn *Runner) completeMove(
 ) (_ state.MoveTrial, err error) {
 	if back := move.Deployment; back != nil {
 		if r, ok := v.Release(back.Deployment.Release); ok {
-			back.Deployment.Plan, _, err = releases.Review(v, releases.Candidate{Release: r}, api.ConsentAll)
+			back.Deployment.Plan, _, err = releases.Review(v, releases.Candidate{Release: r, Back: true}, api.ConsentAll)
 		}
 		return move, err
 	}
@@ -129,5 +129,5 @@ func (rn *Runner) UpdatePlan(v *state.View, p *state.Proposal) *api.DeploymentPl
 	if err != nil { // the proposal fails with this error if it is approved
 		return nil
 	}
-	return releases.Plan(v, releases.Candidate{Release: r, Images: b.Images})
+	return releases.Plan(v, releases.Candidate{Release: r, Build: b, Images: b.Images})
 }

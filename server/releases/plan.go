@@ -17,10 +17,18 @@ type Candidate struct {
 	Images map[api.ServiceName]api.Image
 	// Unbuilt means that its images are not known yet.
 	Unbuilt bool
-	// Held means that the rack holds its manifest. It is needed only if the build is not stored.
-	Held bool
+	// Build is its build; nil means the one that is stored.
+	Build *api.Build
+	// Back means that the app returns to an earlier release, so that no before-promote hook runs.
+	Back bool
 	// Volumes are the records of a deleted app that comes back.
 	Volumes []*api.VolumeRecord
+}
+
+// build returns the build of a candidate, which is empty if the rack no longer has it.
+func (c Candidate) build(v *state.View) *api.Build {
+	stored, _ := v.Build(c.Release.Build)
+	return cmp.Or(c.Build, stored, &api.Build{})
 }
 
 // Plan returns what deploying a candidate now would do to its app. It is a pure function.
@@ -48,6 +56,12 @@ func Plan(v *state.View, next Candidate) *api.DeploymentPlan {
 	plan.Data = planData(slices.Concat(v.Volumes(next.Release.App), next.Volumes), running, next.Release)
 	if active, ok := v.Release(plan.From); ok && len(publicServices(next.Release)) == 0 {
 		plan.Offline = publicServices(active)
+	}
+	if v.Format() >= state.FormatV06 {
+		planCommands(v, plan, running, next)
+		if next.Back && slices.ContainsFunc(running, func(r *api.Release) bool { return r.Build != next.Release.Build }) {
+			plan.Migration = crossedMigration(v, next.Release)
+		}
 	}
 	return plan
 }
@@ -109,6 +123,9 @@ func planService(v *state.View, running []*api.Release, next Candidate, spec *ap
 		planned.Action = api.PlanStart
 	case restarts:
 		planned.Action = api.PlanRestart
+		if v.Format() >= state.FormatV06 {
+			planned.Downtime = downtime(v, running[0], spec)
+		}
 	case len(planned.Changes) > 0:
 		planned.Action = api.PlanUpdate
 	default:

@@ -48,14 +48,41 @@ func StoredConsent(v *state.View, c api.Consent) api.Consent {
 }
 
 func needsConsent(v *state.View, a *api.App, next Candidate, plan *api.DeploymentPlan, more string) error {
-	parts := append([]string{fmt.Sprintf("this deployment of %s %s", a.Name, plan.Losses())}, advice(v, plan, next)...)
+	parts := []string{fmt.Sprintf("this deployment of %s %s", a.Name, plan.Losses()), effectOnData(plan)}
+	parts = append(parts, advice(v, plan, next)...)
 	err := api.Errorf(api.CodeConflict, "%s%s", strings.Join(parts, "; "), more).Because(api.ReasonNeedsConsent)
 	err.Object = string(plan.Consent())
 	return err
 }
 
-// advice says what takes the place of the data that a plan detaches, and how to keep that data in use.
-func advice(v *state.View, plan *api.DeploymentPlan, next Candidate) (all []string) {
+// effectOnData says what is at stake in a destructive plan.
+func effectOnData(plan *api.DeploymentPlan) string {
+	if len(plan.UntriedHooks()) > 0 {
+		return "that command can change the app's data, and a rollback does not undo that"
+	}
+	return "no data is deleted"
+}
+
+// advice says how to avoid what makes a plan destructive.
+func advice(v *state.View, plan *api.DeploymentPlan, next Candidate) []string {
+	all, build := dataAdvice(plan), next.build(v)
+	lacksSomething := len(plan.Detached())+len(plan.LostTimers()) > 0
+	from, ok := v.Release(plan.From)
+	switch origin, promoted := v.Build(build.Promoted); {
+	case promoted && len(plan.LostTimers()) > 0:
+		all = append(all, fmt.Sprintf("to keep a cron job, add it to %s before you promote", origin.App))
+	case lacksSomething && ok && (Candidate{Release: from}).build(v).Held && !build.Held:
+		all = append(all, "the manifest in the source replaces the one that the rack holds; to start from that one, "+
+			"move yours aside and run: slipway init -a "+string(from.App))
+	}
+	if len(plan.UntriedHooks()) > 0 {
+		all = append(all, "to choose the command yourself, or none, run slipway init and edit the hook in slipway.yml")
+	}
+	return all
+}
+
+// dataAdvice says what takes the place of the data that a plan detaches, and how to keep that data in use.
+func dataAdvice(plan *api.DeploymentPlan) (all []string) {
 	if len(plan.Detached()) == 0 {
 		return nil
 	}
@@ -72,17 +99,7 @@ func advice(v *state.View, plan *api.DeploymentPlan, next Candidate) (all []stri
 			all = append(all, d.Advice)
 		}
 	}
-	from, ok := v.Release(plan.From)
-	if ok && hasHeldManifest(v, from) && !next.Held && !hasHeldManifest(v, next.Release) {
-		all = append(all, "the manifest in the source replaces the one that the rack holds; to start from that one, "+
-			"move yours aside and run: slipway init -a "+string(from.App))
-	}
 	return all
-}
-
-func hasHeldManifest(v *state.View, r *api.Release) bool {
-	b, ok := v.Build(r.Build)
-	return ok && b.Held
 }
 
 // planNotes warns about a release whose deployment is destructive and unconfirmed. Notes reach every client, including
@@ -101,7 +118,7 @@ func planNotes(v *state.View, r *api.Release) []string {
 	if !plan.Destructive() || plan.Confirmed {
 		return nil
 	}
-	warning := "this release " + plan.Losses() + "; no data is deleted"
+	warning := "this release " + plan.Losses() + "; " + effectOnData(plan)
 	if plan.From != "" {
 		warning += "; to undo its deployment, run: " + api.RollbackCommand(a.Name, plan.From)
 	}

@@ -24,7 +24,7 @@ func (mk *Maker) Unbuilt(v *state.View, a *api.App, b *api.Build) (Candidate, er
 		Images: images, Files: secrets.Files, Built: b.Services, Places: b.Places,
 	}
 	r, err := mk.Compile(draft, secrets.Env)
-	return Candidate{Release: r, Unbuilt: true}, err
+	return Candidate{Release: r, Build: b, Unbuilt: true}, err
 }
 
 // RunningFiles describes the source files that a manifest names as they are in the running release; nil if that lacks

@@ -59,6 +59,8 @@ func (s *search) undoAdvice(a *api.App, d *api.Deployment, c requestCount) strin
 	switch {
 	case !ok || previous.Stopped || s.v.TargetRelease(a) != d.Release || 2*c.byApp < c.failed():
 		return ""
+	case d.Plan != nil && d.Plan.Migration != nil:
+		return "The old code may not work with the migrated database: " + d.Plan.Migration.String()
 	case !d.Status.Ended():
 		return caveat + "cancel the deployment with: " + command("", "apps", "cancel", string(a.Name))
 	}

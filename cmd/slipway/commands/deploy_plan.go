@@ -16,7 +16,7 @@ import (
 // addYesFlag gives a command that deploys the flag --yes.
 func (s CLI) addYesFlag(c *cobra.Command) {
 	c.Flags().BoolVarP(&s.AcceptLosses, "yes", "y", false,
-		"deploy without confirmation, even if that detaches data or removes the last public service")
+		"deploy without confirmation, even if that detaches data, drops a cron job or runs a guessed hook")
 }
 
 // withConsent makes a call that can lead to a deployment. If the rack finds the deployment destructive, a user on a
@@ -36,7 +36,7 @@ func (s CLI) withConsent(ctx context.Context, call func(context.Context) error) 
 		}
 		consent = api.Consent(api.ObjectOf(err))
 		fmt.Fprintf(s.Err, "\nWARNING: %s\n", shell.OneLine(err.Error()))
-		answer, err := s.Ask(ctx, "No data is deleted. Deploy anyway? [y/N]")
+		answer, err := s.Ask(ctx, "Deploy anyway? [y/N]")
 		if err != nil {
 			return err
 		}
@@ -68,7 +68,7 @@ func (s CLI) dryRun(ctx context.Context, rack *client.Client, app api.AppName, d
 	if m.Compose != nil {
 		set = m.Compose.Set
 	}
-	w, err := rack.PlanDeployment(ctx, app, m.Text, set)
+	w, err := rack.PlanHeldDeployment(ctx, app, m.Text, m.Held, set)
 	if err != nil {
 		return m.Explain(err)
 	}
@@ -118,7 +118,7 @@ func (s CLI) sayFollowedTags(plan *api.DeploymentPlan) {
 func (s CLI) warnOfLosses(d *api.Deployment) {
 	if d.Plan.Destructive() && !d.Plan.Confirmed {
 		fmt.Fprintf(s.Err, "WARNING: this deployment %s\n", shell.OneLine(d.Plan.Losses()))
-		if d.Previous != "" {
+		if d.Previous != "" && len(d.Plan.UntriedHooks()) == 0 { // a rollback does not undo a hook
 			fmt.Fprintf(s.Err, "No data is deleted. To undo it, run: %s\n", api.RollbackCommand(d.App, d.Previous))
 		}
 	}

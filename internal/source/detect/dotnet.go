@@ -122,7 +122,7 @@ func (d *dotnet) migrations() {
 		d.migrate(bundle, path.Dir(name))
 	default:
 		d.lacks = "the tools for the migrations"
-		d.check("the database starts empty, and nothing runs %s: call Database.Migrate() when the app starts", path.Dir(name))
+		d.checkNoTables("nothing runs %s: call Database.Migrate() when the app starts", path.Dir(name))
 	}
 }
 

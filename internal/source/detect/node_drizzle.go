@@ -14,7 +14,7 @@ func (n *node) drizzle(p packageJSON) (command, from string) {
 	case n.mentions(`"entries"`, ".json"):
 		return "drizzle-kit migrate", "the migrations of Drizzle"
 	case old || n.own != nil:
-		n.check("the database starts empty, and Drizzle has no migrations: write them with npx drizzle-kit generate, " +
+		n.checkNoTables("Drizzle has no migrations: write them with npx drizzle-kit generate, " +
 			"and run slipway init again")
 		return "", ""
 	}

@@ -57,7 +57,7 @@ func (n *node) migration(p packageJSON) (command, from string) {
 		return "prisma db push" + when(older(p.version("prisma"), "7"), " --skip-generate") + n.schemaFlag(p),
 			"Prisma without migrations"
 	case p.uses("@prisma/client") && !p.uses("prisma") && len(n.parts) == 0 && !n.root.uses("prisma"):
-		n.check("the database starts empty, and the client of Prisma is not generated: add the package prisma, and run " +
+		n.checkNoTables("the client of Prisma is not generated: add the package prisma, and run " +
 			"slipway init again")
 		return "", ""
 	case p.uses("drizzle-kit") && n.within(p, "drizzle.config.*") != "":

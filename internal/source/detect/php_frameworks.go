@@ -38,7 +38,7 @@ func (p *php) symfony(found []driver) {
 		p.which("migrations/*.php") != "" {
 		p.migrate("php bin/console doctrine:migrations:migrate --no-interaction", "migrations")
 	} else if p.which("src/Entity/*.php") != "" && !p.migrates() && !p.has(p.symfonySQLite()) {
-		p.check("the database starts empty, as there are no migrations: run php bin/console make:migration")
+		p.checkNoTables("there are no migrations: run php bin/console make:migration")
 	}
 	if p.mentions(`(?m)^\s+[\w\\]+: async`, ".yaml") {
 		if strings.Contains(p.code(".env"), "doctrine://default?auto_setup=0") && !p.mentions(`messenger_messages`, ".php") {

@@ -11,6 +11,9 @@ import (
 
 // elsewhere is what the settings for another platform say about an app.
 type elsewhere struct {
+	// amended means that a guessed migration was put before its release command.
+	amended bool
+
 	file string
 	// docker says that the commands are for the app's own Dockerfile, and not for an image that the platform makes.
 	docker bool
@@ -205,6 +208,7 @@ func (l *detector) takeProcesses() {
 	for _, e := range l.platforms {
 		if e.release != "" && !l.closed {
 			l.Services[0].Release = e.release
+			l.HookDeclared = !e.amended
 			l.decide(e.release+" before each deployment", e.file)
 		} else if e.release != "" && l.web.Release != "" && matches(migrations+`|efbundle`, e.release) {
 			l.decide("the migrations of the image, not "+e.release, e.file)

@@ -28,6 +28,8 @@ type Proposal struct {
 	// Generate are the secrets that the rack makes.
 	Generate  []Secret
 	Decisions []Decision
+	// HookDeclared means that the hook of the first service is the one that a file such as Procfile names.
+	HookDeclared bool
 	// Checks are sentences about what the user should look at.
 	Checks []string
 	// PortCheck is the one of them that asks for the port; "" if there is none.
@@ -102,6 +104,8 @@ type Options struct {
 	MongoService *bool
 	// Supplied are the variables that the rack sets from the resources of a live app.
 	Supplied []string
+	// HasDatabase means that the app is live with an SQL database, which therefore does not start empty.
+	HasDatabase bool
 }
 
 // detector examines the files of one app.
@@ -117,6 +121,8 @@ type detector struct {
 	passOver string
 	// passed is the name of that Dockerfile, if ours takes its place.
 	passed string
+	// noTables means that a check says why nothing makes the tables of the database.
+	noTables bool
 	// lacks is something without which the image does not serve the app.
 	lacks string
 	// platforms are the settings for other platforms, and compose what a Compose file says.
@@ -458,6 +464,7 @@ func (l *detector) migrateFirst(command string) {
 		scripts := findAll(`(?:^|\s)(?:\./)?([\w/.-]+)`, e.release)
 		if e.release != "" && !matches(migrations, e.release+l.code(scripts...)) {
 			e.release = command + " && " + e.release
+			e.amended = true
 		}
 	}
 }

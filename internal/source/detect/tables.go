@@ -3,21 +3,24 @@ package detect
 import (
 	"cmp"
 	"path"
-	"slices"
-	"strings"
 )
 
 // checkTables says if nothing is known to make the tables of the database.
 func (l *detector) checkTables() {
-	named := slices.ContainsFunc(l.Checks, func(text string) bool { return strings.Contains(text, "starts empty") })
-	if named || l.env["SPRING_JPA_HIBERNATE_DDL_AUTO"].value == "update" || l.ownTables || l.migrates() {
+	if l.noTables || l.env["SPRING_JPA_HIBERNATE_DDL_AUTO"].value == "update" || l.ownTables || l.migrates() {
 		return
 	}
-	if l.firstScript() {
+	if l.firstScript() || l.HasDatabase {
 		return
 	}
 	l.check("the database starts empty: unless the app makes its tables when it starts, add the command that does " +
 		"to web in slipway.yml, as hooks: {before-promote: COMMAND}")
+}
+
+// checkNoTables says why nothing makes the tables of the database.
+func (l *detector) checkNoTables(format string, args ...any) {
+	l.noTables = true
+	l.check(when(!l.HasDatabase, "the database starts empty, and ")+format, args...)
 }
 
 // onlyScript returns the file with the app's tables, if there is one such, and it is no migration. If the Compose
