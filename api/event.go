@@ -142,6 +142,11 @@ type LogQuery struct {
 	Task *int  `json:"task,omitempty"`
 	// IgnoreCase makes Filter match both cases of letters.
 	IgnoreCase bool `json:"ignore_case,omitempty"`
+	// Level is the lowest level that is wanted: debug, info, warning or error. A line that names no level counts as an
+	// error on stderr, and otherwise as info.
+	Level string `json:"level,omitempty"`
+	// Except lists the services whose lines are not wanted.
+	Except []ServiceName `json:"except,omitempty"`
 	// Near is how many lines before and after each match are wanted, from the same log.
 	Near int `json:"near,omitempty"`
 	// Last limits the lines that match to this many of each log, the newest. 0 means all.

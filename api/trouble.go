@@ -91,6 +91,17 @@ type Trouble struct {
 	Advice string   `json:"advice,omitempty"`
 	// Cause is the key of the trouble that causes this one; "" for none. The caller may not be allowed to see it.
 	Cause string `json:"cause,omitempty"`
+	// Undo is set if the trouble began with the app's current deployment, and the rack knows of no other cause.
+	Undo *TroubleUndo `json:"undo,omitempty"`
+}
+
+// TroubleUndo says how to undo the deployment with which a trouble began.
+type TroubleUndo struct {
+	// Release and Number identify the release that was live before it.
+	Release ReleaseID `json:"release"`
+	Number  int       `json:"number"`
+	// Cancel means that the deployment is still running, so it must be cancelled instead of rolled back.
+	Cancel bool `json:"cancel,omitempty"`
 }
 
 // TroubleKey returns the key of the trouble of an object. app is "" for an object of the rack.

@@ -58,6 +58,8 @@ type AppInfo struct {
 	Expires time.Time `json:"expires,omitzero"`
 	// Preview is set if the app is the preview of a pull request.
 	Preview *PreviewOf `json:"preview,omitempty"`
+	// PromotesFrom is the app before this one in its pipeline, such as its staging app; "" for none.
+	PromotesFrom AppName `json:"promotes_from,omitempty"`
 	// DataLocked is that of App.
 	DataLocked bool `json:"data_locked,omitempty"`
 	// Closed and Confined are those of App.

@@ -1,19 +1,23 @@
 package logdrains
 
-import "testing"
+import (
+	"testing"
 
-var namedLevels = map[string]level{
-	`{"level":"error","msg":"no"}`:                         levelError,
-	`{"time":1,"level":30,"msg":"ERROR"}`:                  levelInfo,
-	`{"severity":"WARNING"}`:                               levelWarning,
-	`{"level":500,"level_name":"CRITICAL"}`:                levelFatal,
+	"slipway/api/search"
+)
+
+var namedLevels = map[string]search.Level{
+	`{"level":"error","msg":"no"}`:                         search.LevelError,
+	`{"time":1,"level":30,"msg":"ERROR"}`:                  search.LevelInfo,
+	`{"severity":"WARNING"}`:                               search.LevelWarning,
+	`{"level":500,"level_name":"CRITICAL"}`:                search.LevelFatal,
 	`{"user":{"level":"error"}}`:                           0,
 	`{"level":"error"`:                                     0,
-	`time=2026-01-02T03:04:05Z level=DEBUG msg=x`:          levelDebug,
-	`2026/01/02 03:04:05 [notice] 1#1: start worker`:       levelInfo,
-	`INFO:root:started`:                                    levelInfo,
-	`2026-01-02 03:04:05.678 UTC [7] LOG:  checkpoint`:     levelInfo,
-	`I, [2026-01-02T03:04:05 #1]  WARN -- : slow`:          levelWarning,
+	`time=2026-01-02T03:04:05Z level=DEBUG msg=x`:          search.LevelDebug,
+	`2026/01/02 03:04:05 [notice] 1#1: start worker`:       search.LevelInfo,
+	`INFO:root:started`:                                    search.LevelInfo,
+	`2026-01-02 03:04:05.678 UTC [7] LOG:  checkpoint`:     search.LevelInfo,
+	`I, [2026-01-02T03:04:05 #1]  WARN -- : slow`:          search.LevelWarning,
 	`no error was found`:                                   0,
 	`GET /ERROR 200`:                                       0,
 	`the user has written this into the form: FATAL`:       0,
@@ -27,8 +31,8 @@ func TestLevels(t *testing.T) {
 		for _, c := range []struct {
 			stream string
 			info   bool
-			want   level
-		}{{"stdout", false, levelInfo}, {"stderr", false, levelError}, {"stderr", true, levelInfo}} {
+			want   search.Level
+		}{{"stdout", false, search.LevelInfo}, {"stderr", false, search.LevelError}, {"stderr", true, search.LevelInfo}} {
 			if named != 0 {
 				c.want = named
 			}

@@ -76,6 +76,35 @@ func TestHistoryIsMergedByTime(t *testing.T) {
 	}
 }
 
+// TestTheLastLinesOfALevel: the limit counts only the lines that are wanted, so that others cannot crowd them out.
+func TestTheLastLinesOfALevel(t *testing.T) {
+	s, err := Open(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	web := write(t, s, "pa", "web", "ERROR first", "WARN slow", "no error")
+	web.Write(logfmt.Stderr, time.Now(), []byte("Traceback\nINFO started\nDEBUG tick\n"))
+	web.Close(true)
+	write(t, s, "pb", "resource-db", "ERROR: no such table").Close(true)
+	for level, want := range map[string][]string{
+		"error": {"ERROR first", "Traceback"}, "warning": {"WARN slow", "Traceback"},
+		"info": {"Traceback", "INFO started"}, "": {"INFO started", "DEBUG tick"},
+	} {
+		var got []string
+		q := api.LogQuery{App: "shop", Level: level, Last: 2, Except: []api.ServiceName{"resource-db"}}
+		err := s.Read(t.Context(), q, func(lines []api.LogLine) error {
+			for _, l := range lines {
+				got = append(got, l.Text)
+			}
+			return nil
+		})
+		if err != nil || !slices.Equal(got, want) {
+			t.Errorf("level %q: got %q, want %q: %v", level, got, want, err)
+		}
+	}
+}
+
 // TestASearch finds lines by their time, text and release, with those around them, and the newest if there are many.
 func TestASearch(t *testing.T) {
 	s, err := Open(t.TempDir())

@@ -97,13 +97,18 @@ func (s *source) find(ctx context.Context, q *api.LogQuery) (e logfmt.Entry, ok 
 			return e, false, nil
 		case err != nil:
 			return e, false, err
-		case e.Stream == logfmt.Dropped || s.search.Match(e.Text) && !late(&e, q):
+		case e.Stream == logfmt.Dropped || s.selects(&e) && !late(&e, q):
 			return e, true, nil
 		case late(&e, q):
 			return e, false, nil
 		}
 	}
 	return e, false, ctx.Err()
+}
+
+// selects reports whether an entry has the text and the level that the query asks for.
+func (s *source) selects(e *logfmt.Entry) bool {
+	return s.search.Selects(e.Text, !s.system && e.Stream == logfmt.Stderr)
 }
 
 // late reports whether an entry is newer than what a query wants.
@@ -132,7 +137,7 @@ func (s *source) advance(ctx context.Context, q *api.LogQuery) error {
 			s.ready = append(s.ready, s.line(&e))
 		case late(&e, q):
 			s.over = true
-		case s.search.Match(e.Text):
+		case s.selects(&e):
 			s.ready = append(append(s.ready, s.before...), s.line(&e))
 			s.before, s.near = nil, q.Near
 		case s.near > 0:

@@ -264,6 +264,9 @@ func (s *Store) matching(q api.LogQuery) ([]process, error) {
 		if q.Job != "" && p.Job != q.Job || q.Task != nil && (p.Task == nil || *p.Task != *q.Task) {
 			continue
 		}
+		if slices.Contains(q.Except, p.Service) {
+			continue
+		}
 		if p.App == q.App && (q.Service == "" || p.Service == q.Service) && (q.Release == "" || p.Release == q.Release) {
 			out = append(out, p)
 		}

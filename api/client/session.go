@@ -110,8 +110,11 @@ func (c *Client) Logs(ctx context.Context, q api.LogQuery, see func([]api.LogLin
 	return eachLines(stream, func(lines []api.LogLine) error {
 		// Nodes of an older version do not know all fields of a query.
 		lines = slices.DeleteFunc(lines, func(l api.LogLine) bool {
+			if slices.Contains(q.Except, l.Service) {
+				return true
+			}
 			return l.Seq > 0 && l.Dropped == 0 && !l.Near && (!q.Until.IsZero() && l.At.After(q.Until) ||
-				q.Release != "" && l.Release != q.Release || !pattern.Match([]byte(l.Text)))
+				q.Release != "" && l.Release != q.Release || !pattern.Selects([]byte(l.Text), l.Stream == "stderr"))
 		})
 		if len(lines) == 0 {
 			return nil

@@ -17,6 +17,7 @@ type Pattern struct {
 	// expr decides; nil if text does.
 	expr  *regexp.Regexp
 	lower []byte // a piece of a block in lower case
+	level Level  // the lowest that is wanted; 0 for all
 }
 
 // Sizes of the pieces that are turned into lower case at once, in bytes.
@@ -25,13 +26,17 @@ const (
 	pieceMax = 32 << 10
 )
 
-// New returns the pattern of a query. It matches every line if the query has no filter.
+// New returns the pattern of a query. It matches every line if the query has no filter and no level.
 func New(q *api.LogQuery) (*Pattern, error) {
-	p := &Pattern{text: []byte(q.Filter), fold: q.IgnoreCase}
+	level, known := levelNames[q.Level]
+	if q.Level != "" && !known {
+		return nil, api.Errorf(api.CodeInvalid, "%.40q is not a log level; use debug, info, warning or error", q.Level)
+	}
+	p := &Pattern{text: []byte(q.Filter), fold: q.IgnoreCase, level: level}
 	expr := q.Filter
 	switch {
 	case q.Filter == "":
-		return &Pattern{}, nil
+		return &Pattern{level: level}, nil
 	case !q.Regexp && (!q.IgnoreCase || ascii(expr)):
 		if p.fold {
 			p.text = lowered(nil, p.text)
@@ -82,7 +87,12 @@ func required(r *syntax.Regexp, fold bool) string {
 	return ""
 }
 
-// Match reports whether a line matches.
+// Selects reports whether a line matches the filter, and is of the query's level or a higher one.
+func (p *Pattern) Selects(line []byte, stderr bool) bool {
+	return p.Match(line) && (p.level == 0 || LevelOf(line, stderr) >= p.level)
+}
+
+// Match reports whether a line matches the filter.
 func (p *Pattern) Match(line []byte) bool {
 	if p.expr != nil {
 		return p.expr.Match(line)

@@ -108,6 +108,9 @@ func appInfo(v *state.View, a *api.App, troubles []api.Trouble) api.AppInfo {
 	if r, ok := v.Release(a.Release); ok {
 		info.ReleaseNumber = r.Number
 	}
+	if from, ok := v.Staging(a); ok {
+		info.PromotesFrom = from.Name
+	}
 	if spec := sharedResource(v, a); spec != nil {
 		info.Resource = spec.Resource
 	}

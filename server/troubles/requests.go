@@ -44,27 +44,13 @@ func (s *search) requestsTrouble(a *api.App, f FailingRoute) api.Trouble {
 	if d, ok := s.v.Deployment(f.deployment); ok && t.Cause == "" {
 		if release, ok := s.v.Release(d.Release); ok {
 			start = fmt.Sprintf("with v%d (%s before)", release.Number, requests.Percent(f.baseline.share()))
-			t.Advice = s.undoAdvice(a, d, f.count)
+			if 2*f.count.byApp >= f.count.failed() { // a network fault causes errors of the router too
+				t.Undo, t.Advice = s.undo(a, d)
+			}
 		}
 	}
 	t.Summary = fmt.Sprintf("%s of %s are failing, starting %s", requests.Percent(f.count.share()), subject, start)
 	return t
-}
-
-// undoAdvice says how to undo a deployment. It returns "" once another release has replaced it or is about to, and if
-// most failures are not the app's own errors, because a network fault looks the same.
-func (s *search) undoAdvice(a *api.App, d *api.Deployment, c requestCount) string {
-	const caveat = "Only the timing points to this release. If the app's logs confirm it, "
-	previous, ok := s.v.Release(d.Previous)
-	switch {
-	case !ok || previous.Stopped || s.v.TargetRelease(a) != d.Release || 2*c.byApp < c.failed():
-		return ""
-	case d.Plan != nil && d.Plan.Migration != nil:
-		return "The old code may not work with the migrated database: " + d.Plan.Migration.String()
-	case !d.Status.Ended():
-		return caveat + "cancel the deployment with: " + command("", "apps", "cancel", string(a.Name))
-	}
-	return caveat + "roll back with: " + command(a.Name, "rollback", fmt.Sprintf("v%d", previous.Number))
 }
 
 // causeOfFailing returns the key of an urgent trouble of the service or of one of its app's databases, or "".

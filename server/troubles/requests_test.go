@@ -68,13 +68,16 @@ func TestAReleaseThatBreaksARouteIsNamed(t *testing.T) {
 		got := r.want(checkoutFails)[0]
 		r.says(got, "20% of POST /checkout requests are failing, starting with v2 (0% before)",
 			"Only the timing points to this release", "roll back with: slipway rollback v1 -a shop")
+		if u := got.Undo; u == nil || u.Number != 1 || u.Cancel {
+			t.Errorf("undo is %+v, want a rollback to v1", u)
+		}
 		if got.Since.Sub(began).Abs() > time.Second {
 			t.Errorf("since %s, want %s", got.Since, began)
 		}
 	}
 	r.release()
-	if advice := r.want(checkoutFails)[0].Advice; advice != "" {
-		t.Errorf("after the next release: %s", advice)
+	if got := r.want(checkoutFails)[0]; got.Advice != "" || got.Undo != nil {
+		t.Errorf("after the next release: %+v", got)
 	}
 	r.serve(45*time.Second, checkouts(0))
 	r.want()

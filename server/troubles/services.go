@@ -47,6 +47,7 @@ func (s *search) services(a *api.App) {
 	for i := range r.Services {
 		if t, ok := s.serviceTrouble(a, &r.Services[i]); ok {
 			t.Cause = cmp.Or(t.Cause, s.databaseCause(a, &r.Services[i]))
+			s.blameDeployment(&t, a)
 			s.add(t)
 		}
 	}
