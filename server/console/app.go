@@ -60,7 +60,7 @@ func (s *serviceRow) Shell() api.ProcessID {
 
 // databaseCard is a resource with the services that use it.
 type databaseCard struct {
-	api.ResourceInfo
+	databaseRow
 	Users []api.ServiceName
 }
 
@@ -159,8 +159,13 @@ func (l *call) logEnd(id api.BuildID) buildLog {
 
 func (l *call) databaseCards(services []serviceRow) (cards []databaseCard, err error) {
 	resources, err := l.rack.Resources(l, l.app())
+	if len(resources) == 0 {
+		return nil, err
+	}
+	records, err1 := l.rack.VolumeRecords(l, l.app())
+	backups, err2 := l.rack.Backups(l, l.app())
 	for _, r := range resources {
-		card := databaseCard{ResourceInfo: r}
+		card := databaseCard{databaseRow: databaseOf(&r, records, backups, nil)}
 		for i := range services {
 			if slices.Contains(services[i].Uses, r.Name) {
 				card.Users = append(card.Users, services[i].Name)
@@ -168,7 +173,7 @@ func (l *call) databaseCards(services []serviceRow) (cards []databaseCard, err e
 		}
 		cards = append(cards, card)
 	}
-	return cards, err
+	return cards, firstError(err1, err2)
 }
 
 // domainsShown limits the domains on the card of a service. The page Domains has all.
@@ -253,7 +258,7 @@ func showWhy(l *call) (*page, error) {
 	}
 	return &page{Title: "Diagnosis of " + cmp.Or(of, string(l.app())), Tab: "why", Parts: []part{
 		{ID: "why", Data: map[string]any{"App": l.app(), "Of": of, "Why": why, "Services": services}},
-		{ID: "troubles", Data: &wrong{All: why.Troubles, App: l.app()}},
+		{ID: "troubles", Data: &wrong{All: why.Troubles, App: l.app(), fixes: l.fixes}},
 		{ID: "failure", Data: map[string]any{"App": l.app(), "Failure": why.Failed, "Hint": why.Failed.Hint()}},
 	}}, nil
 }

@@ -34,14 +34,43 @@ func showBuild(l *call) (*page, error) {
 		key = l.now.String() // the log grows
 	}
 	log, err := slowly(l, key, func(ctx context.Context) (buildLog, error) { return l.buildLog(ctx, b.ID, linesMax) })
-	log.App, log.ID, log.Late = l.app(), b.ID, errors.Is(err, errLate)
-	if err != nil && !log.Late { // the node of the build may be gone; the rest of the page is still of use
-		log.Problem = err.Error()
-	}
+	log.complete(l.app(), b.ID, err)
 	return &page{Title: l.title("Build " + string(b.ID)), Tab: "builds", Busy: busy, Parts: []part{
 		{ID: "build-head", Data: map[string]any{"App": l.app(), "Build": b, "Number": numbers[b.Release]}},
 		{ID: "build-log", Data: log},
 	}}, nil
+}
+
+// deployedBuild is the log of the build whose images a deployment runs.
+type deployedBuild struct {
+	buildLog
+	// Reused is the number of the release that the build was made for, if that is another one; otherwise 0.
+	Reused int
+}
+
+// deployedBuild returns the end of the log of a release's build; nil if the rack has no such build.
+func (l *call) deployedBuild(r *api.ReleaseInfo, b *api.BuildInfo, numbers map[api.ReleaseID]int) *deployedBuild {
+	const lines = 200
+	if b.ID == "" {
+		return nil
+	}
+	log, err := slowlyInto(l, &l.slowBuild, patientMax, string(b.ID), func(ctx context.Context) (buildLog, error) {
+		return l.buildLog(ctx, b.ID, lines)
+	})
+	log.complete(l.app(), b.ID, err)
+	shown := &deployedBuild{buildLog: log}
+	if b.Release != r.ID {
+		shown.Reused = numbers[b.Release]
+	}
+	return shown
+}
+
+// complete says whose log this is, and why it is missing. The build's node may be gone, and the page is still of use.
+func (log *buildLog) complete(app api.AppName, id api.BuildID, err error) {
+	log.App, log.ID, log.Late = app, id, errors.Is(err, errLate)
+	if err != nil && !log.Late {
+		log.Problem = err.Error()
+	}
 }
 
 // buildLog returns the last lines of a build.

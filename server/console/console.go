@@ -134,6 +134,7 @@ type call struct {
 	role   string // of the caller: for the app in the path, or else the highest
 
 	slowTraffic slowAnswer // for the app's header
+	slowBuild   slowAnswer // for the build log on a deployment's page
 }
 
 // seen has what several parts of one version of a page need.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	"slipway/api"
 )
@@ -19,6 +20,16 @@ type databaseRow struct {
 	Record  *api.VolumeStatus // nil if the rack has no data of it
 	Backups []api.Backup
 	Size    api.Bytes // 0 if it is not known
+	// Oldest is when the oldest backup that can be restored was made; zero for none.
+	Oldest time.Time
+}
+
+// Rewinds returns the archive, if it can restore the database to some point in time; otherwise nil.
+func (r databaseRow) Rewinds() *api.Archive {
+	if r.Record == nil || r.Record.Archive.Latest().IsZero() {
+		return nil
+	}
+	return r.Record.Archive
 }
 
 // volumeRow is the volumes of a service.
@@ -75,8 +86,15 @@ func showData(l *call) (*page, error) {
 func databaseOf(r *api.ResourceInfo, records []api.VolumeStatus, all []api.Backup, sizes []api.VolumeInfo) databaseRow {
 	row := databaseRow{ResourceInfo: *r, State: r.Status, Record: recordOf(records, r.Name)}
 	for i := range all {
-		if all[i].Resource.Service() == r.Home() && len(row.Backups) < backupsShown {
-			row.Backups = append(row.Backups, all[i])
+		b := &all[i]
+		if b.Resource.Service() != r.Home() {
+			continue
+		}
+		if len(row.Backups) < backupsShown {
+			row.Backups = append(row.Backups, *b)
+		}
+		if b.Status.Kept() && (row.Oldest.IsZero() || b.Created.Before(row.Oldest)) {
+			row.Oldest = b.Created
 		}
 	}
 	if row.Record != nil {

@@ -52,7 +52,7 @@ func askRollback(l *call) (*form, error) {
 	return l.deploymentForm(f, func() (api.Deployment, error) { return back(l, l.app(), string(r.ID)) })
 }
 
-var changeTones = map[string]string{"add": "ok", "change": "warn", "remove": "bad"}
+var changeTones = map[string]string{"add": "ok", "change": "info", "remove": "bad"}
 
 // changedVariables names the variables that differ between two releases; from "" is the active one. If the rack has
 // one of them no more, there are none.
@@ -82,7 +82,7 @@ func askPromote(l *call) (*form, error) {
 	}
 	var items []item
 	if diff.Builds[0] != diff.Builds[1] {
-		items = append(items, item{"warn", "change", "Code", "from build " + string(r.Build)})
+		items = append(items, item{"info", "change", "Code", "from build " + string(r.Build)})
 	}
 	return l.deploymentForm(&form{
 		Items: append(items, variableItems(diff.Env)...),

@@ -112,8 +112,11 @@ func showDeployment(l *call) (*page, error) {
 		"Newest": app.Deployment == d.ID, "Active": app.Release == d.Release, "Deploys": l.deploys(), "Services": u.Services,
 		"Seen": app.Deployment, "Hint": d.Failure.Hint(), "URLs": urlsOf(&u, &app),
 	}
+	var log *deployedBuild
 	if r, err := l.rack.Release(l, l.app(), string(d.Release)); err == nil { // the rack may have it no more
-		l.addRelease(head, &r)
+		build, _ := l.build(r.Build) // the page can do without it
+		l.addRelease(head, &r, build)
+		log = l.deployedBuild(&r, &build, numbers)
 	}
 	if err := l.addVariables(head, d, &app); err != nil {
 		return nil, err
@@ -128,6 +131,7 @@ func showDeployment(l *call) (*page, error) {
 			{ID: "tracks", Data: map[string]any{"App": app.Name, "Tracks": tracks, "Stations": stations,
 				"Ended": d.Status.Ended()}},
 			{ID: "changed-variables", Data: head},
+			{ID: "deployment-build", Data: log},
 			{ID: "route-changes", Data: l.compareRoutes(d)},
 			{ID: "receipt", Data: map[string]any{"Receipt": d.Receipt, "Nodes": nodes, "Began": d.Created}},
 			{ID: "ways", Side: true, Data: head},
@@ -135,8 +139,7 @@ func showDeployment(l *call) (*page, error) {
 }
 
 // addRelease adds to the data of a page what the deployed release consists of.
-func (l *call) addRelease(data map[string]any, r *api.ReleaseInfo) {
-	build, _ := l.build(r.Build) // the page can do without the commit
+func (l *call) addRelease(data map[string]any, r *api.ReleaseInfo, build api.BuildInfo) {
 	source := history{builds: []api.BuildInfo{build}}
 	data["Notes"], data["Stopped"], data["Build"], data["Change"] = r.Notes, r.Stopped, r.Build, source.ofRelease(r)
 	if r.Status != "" {

@@ -41,3 +41,25 @@ func TestOnlyAHookThatFailedHasTheMarkOfFailure(t *testing.T) {
 		}
 	}
 }
+
+func TestADeploymentHasItsChangesAndItsBuildLog(t *testing.T) {
+	s := newSite(t)
+	_, page := s.get(t, "apps/shop/deployments/D12")
+	_, plan, _ := strings.Cut(page, `<section id="plan">`)
+	plan, below, _ := strings.Cut(plan, "</section>")
+	if !strings.Contains(plan, `<span class="is info">restart`) || strings.Contains(plan, "worker") {
+		t.Errorf("the plan should have only a routine restart:\n%s", plan)
+	}
+	if !strings.Contains(below, "cc -o shop main.c") || strings.Contains(below, "reuses") {
+		t.Errorf("the build log should follow the plan:\n%s", below)
+	}
+	s.has(t, "apps/shop/deployments/D13", "Build log of v12, whose images this release reuses", "cc -o shop main.c")
+	s.has(t, "apps/shop/deployments/D14", "is being deployed", "The log could not be loaded: node node-3 is down")
+}
+
+func TestAPlanWithoutChangesSaysSo(t *testing.T) {
+	plan := &api.DeploymentPlan{Services: []api.PlannedService{{Service: "web", Action: api.PlanKeep}}}
+	if shown := showPlan(plan, nil); !shown.Same || len(shown.Items) > 0 || showPlan(nil, nil).Same {
+		t.Errorf("the plan is shown as %+v", shown)
+	}
+}

@@ -89,6 +89,19 @@ func nameField(example string) field {
 		Help: "Lowercase letters, digits and hyphens."}
 }
 
+func scheduleField() field {
+	return field{Name: "schedule", Label: "Schedule", Required: true, Hint: "0 3 * * *",
+		Help: "For example, 0 3 * * * is every day at 03:00. The five fields are minute, hour, day of month, month and " +
+			"day of week. @hourly and @daily also work."}
+}
+
+func checkQuoting(command string) error {
+	if _, closed := manifest.Words(command); !closed {
+		return api.Errorf(api.CodeInvalid, "the command has an unclosed quote or ends with a backslash; check its quoting")
+	}
+	return nil
+}
+
 // typedCommand returns the command of the form that was sent.
 func (l *call) typedCommand() string { return strings.TrimSpace(l.text("command")) }
 
@@ -101,9 +114,8 @@ func (l *call) entryForm(f *form, o *appOutline, entry func() (edit.Entry, error
 		if err != nil {
 			return outcome{}, err
 		}
-		if _, closed := manifest.Words(l.typedCommand()); !closed {
-			return outcome{}, api.Errorf(api.CodeInvalid,
-				"the command has an unclosed quote or ends with a backslash; check its quoting")
+		if err := checkQuoting(l.typedCommand()); err != nil {
+			return outcome{}, err
 		}
 		if o.File != "" {
 			return l.showLines(o, e)
@@ -177,9 +189,7 @@ func askAddCronJob(l *call) (*form, error) {
 			". The manifest and the CLI call it a timer.",
 		Fields: []field{
 			nameField("cleanup"),
-			{Name: "schedule", Label: "Schedule", Required: true, Hint: "0 3 * * *",
-				Help: "For example, 0 3 * * * is every day at 03:00. The five fields are minute, hour, day of month, month and " +
-					"day of week. @hourly and @daily also work."},
+			scheduleField(),
 			{Name: "zone", Label: "Time zone", Kind: "select", Options: zoneOptions(zone), Value: zone.String()},
 			commandField("bin/cleanup"),
 			o.serviceField(),
@@ -219,11 +229,8 @@ func askSetMigration(l *call) (*form, error) {
 	i := slices.IndexFunc(o.Migrations, func(m edit.Migration) bool { return asked == "" || m.Service == asked })
 	if i >= 0 {
 		old := o.Migrations[i]
-		command.Value, command.Stored = old.Command, true
+		command = storedCommand(command.Hint, old.Command)
 		service.Kind, service.Value, where = "hidden", string(old.Service), "the "+string(old.Service)+" service"
-	}
-	if strings.Contains(command.Value, "\n") { // a browser would join the lines
-		command.Kind = "area"
 	}
 	f := l.entryForm(&form{
 		Title: "Set the migration command for " + string(l.app()), Label: "Save and deploy", Manual: "guides/migrations.md",

@@ -9,12 +9,14 @@ import (
 	"html/template"
 	"net/http"
 	"regexp"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
 
 	"slipway/api"
 	"slipway/api/client"
+	logsearch "slipway/api/search"
 	"slipway/internal/panics"
 )
 
@@ -34,6 +36,13 @@ const (
 var logSpans = []option{{"", "Any time"}, {"15m", "Last 15 minutes"}, {"1h", "Last hour"}, {"6h", "Last 6 hours"},
 	{"24h", "Last 24 hours"}, {"168h", "Last 7 days"}}
 
+// logLevels are the choices for the lowest level.
+var logLevels = []option{{"", "All levels"}, {"info", "Info and above"}, {"warning", "Warnings and errors"},
+	{"error", "Errors"}}
+
+// withResources is the choice of services that includes the databases. No service can have this name.
+const withResources = "*"
+
 // logRow is a line of a log as a page shows it.
 type logRow struct {
 	api.LogLine
@@ -42,6 +51,20 @@ type logRow struct {
 	Today    bool      // so a narrow page can leave out its date
 	Colour   int       // of its process
 	Segments []segment
+}
+
+// Tone returns "bad" or "warn" for a line that calls itself an error or a warning. Many programs write everything to
+// stderr, so that alone gets no warning colour.
+func (r logRow) Tone() string {
+	switch level := logsearch.NamedLevel([]byte(r.Text)); {
+	case level >= logsearch.LevelError:
+		return "bad"
+	case level == logsearch.LevelWarning:
+		return "warn"
+	case level == 0 && r.Stream != "stdout":
+		return r.Stream
+	}
+	return ""
 }
 
 // segment is a piece of a line. Hits are what was searched for.
@@ -56,6 +79,8 @@ type logSearch struct {
 	marker *regexp.Regexp // nil marks nothing
 	zone   *time.Location
 	today  time.Time // when the day began in zone
+	// services is the choice of whose lines to show.
+	services field
 }
 
 // search reads what to look for from the address.
@@ -63,6 +88,10 @@ func (l *call) search() (s logSearch, err error) {
 	s.query = api.LogQuery{
 		App: l.app(), Service: api.ServiceName(l.query("service")), Process: api.ProcessID(l.query("process")),
 		Filter: l.query("find"), Regexp: l.query("regexp") != "", IgnoreCase: true, Previous: true,
+		Level: l.query("level"),
+	}
+	if s.services, err = l.chooseServices(&s.query); err != nil {
+		return s, err
 	}
 	if s.zone, err = l.zone(); err != nil {
 		return s, err
@@ -94,6 +123,41 @@ func (l *call) search() (s logSearch, err error) {
 		return s, api.Errorf(api.CodeInvalid, "%.80q is not a valid regular expression: %w", s.query.Filter, err)
 	}
 	return s, nil
+}
+
+// chooseServices returns the choice of whose lines to show, and applies it to a query. Without a service or a process,
+// the query leaves out the databases, unless the app has nothing else.
+func (l *call) chooseServices(q *api.LogQuery) (field, error) {
+	services, err1 := l.rack.Services(l, l.app())
+	resources, err2 := l.rack.Resources(l, l.app())
+	var databases []option
+	var except []api.ServiceName
+	for i := range resources {
+		if r := &resources[i]; r.Service != "" {
+			databases = append(databases, option{string(r.Service), fmt.Sprintf("%s (%s)", r.Name, r.Type)})
+			except = append(except, r.Service, r.Service.Pooler())
+		}
+	}
+	choice := field{Value: string(q.Service), Options: []option{{"", "All services"}}}
+	for i := range services {
+		if name := services[i].Name; !slices.Contains(except, name) {
+			choice.Options = append(choice.Options, options(name)...)
+		}
+	}
+	if len(choice.Options) > 1 && len(databases) > 0 {
+		choice.Options[0].Label = "App services"
+		databases = append(databases, option{withResources, "Services and databases"})
+		if q.Service == "" && q.Process == "" {
+			q.Except = except
+		}
+	}
+	choice.Options = append(choice.Options, databases...)
+	if q.Service == withResources {
+		q.Service = ""
+	} else if !slices.ContainsFunc(choice.Options, func(o option) bool { return o.Value == choice.Value }) {
+		choice.Options = append(choice.Options, option{choice.Value, clean(choice.Value)}) // of an earlier release
+	}
+	return choice, firstError(err1, err2)
 }
 
 // rows converts lines.
@@ -133,10 +197,6 @@ func showLogs(l *call) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	services, err := l.rack.Services(l, l.app())
-	if err != nil {
-		return nil, err
-	}
 	p := &page{Title: l.title("Logs"), Tab: "logs"}
 	if search.query.Until.IsZero() {
 		p.feed = l.feedLines(search)
@@ -156,7 +216,7 @@ func showLogs(l *call) (*page, error) {
 	if late {
 		lines, p.Position, err = nil, noLines, nil
 	}
-	data := l.logsPage(&search, services, lines)
+	data := l.logsPage(&search, lines)
 	data.Late = late
 	p.Parts = []part{{ID: "logs", Data: data}}
 	return p, err
@@ -168,7 +228,7 @@ const noLines = "-"
 // logsPage is the data of the page with the logs.
 type logsPage struct {
 	App                     api.AppName
-	Services                []api.ServiceInfo
+	Services, Level         field
 	Query                   api.LogQuery
 	Rows                    []logRow
 	Last, Zone              field
@@ -178,9 +238,10 @@ type logsPage struct {
 	Late                    bool
 }
 
-func (l *call) logsPage(s *logSearch, services []api.ServiceInfo, lines []api.LogLine) logsPage {
+func (l *call) logsPage(s *logSearch, lines []api.LogLine) logsPage {
 	values, q := l.r.URL.Query(), &s.query
-	p := logsPage{App: l.app(), Services: services, Query: *q, Rows: s.rows(lines), First: linesFirst, Max: linesMax,
+	p := logsPage{App: l.app(), Services: s.services, Query: *q, Rows: s.rows(lines), First: linesFirst, Max: linesMax,
+		Level:    field{Options: logLevels, Value: q.Level},
 		Last:     field{Options: logSpans, Value: l.query("last")},
 		Zone:     field{Options: zoneOptions(s.zone), Value: s.zone.String()},
 		Download: l.at("logs/download") + "?" + values.Encode()}

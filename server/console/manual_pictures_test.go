@@ -27,8 +27,8 @@ var manualPictures = []struct {
 	shows               []string
 }{
 	{"overview", "apps/shop", "", 732, []string{"Healthy", "3 of 3 ready", "Add database", "Response time", "42"}},
-	{"deployment", "apps/shop/deployments/D12", "", 420,
-		[]string{"v12 is live", "Show prices with tax", "8c1f0a7d3e", "example.", "Plan", "restart"}},
+	{"deployment", "apps/shop/deployments/D12", "", 600,
+		[]string{"v12 is live", "Show prices with tax", "8c1f0a7d3e", "example.", "Plan", "restart", "npm ci"}},
 	{"logs", "apps/shop/logs", "", 520, []string{"Healthy", "More filters", "confirmation queued"}},
 	{"variables", "apps/shop/variables", "", 490, []string{"Set variables", "STRIPE_KEY", "Add and deploy"}},
 	{"settings", "apps/shop/settings", "", 812, []string{"Domains", "Add worker", "Set migration command"}},

@@ -281,7 +281,7 @@ func navigation(l *call, p *page) (*nav, error) {
 		apps, err = l.notableApps(w)
 		n.More = info.Apps - len(apps)
 	}
-	n.Apps = w.states(apps...)
+	n.Apps = grouped(w.states(apps...))
 	return n, err
 }
 

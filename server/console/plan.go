@@ -6,22 +6,29 @@ import (
 	"slipway/api"
 )
 
+// planTones has the actions that add something or have a cost. All others are routine, and have the tone "info".
 var planTones = map[api.PlanAction]string{
-	api.PlanStart: "ok", api.PlanCreate: "ok", api.PlanCarry: "ok", api.PlanRestart: "warn", api.PlanUpdate: "warn",
-	api.PlanReattach: "warn", api.PlanStop: "warn", api.PlanRemove: "bad", api.PlanDetach: "bad",
+	api.PlanStart: "ok", api.PlanCreate: "ok", api.PlanStop: "warn", api.PlanRemove: "bad", api.PlanDetach: "bad",
+	api.PlanAdd: "ok", api.PlanDowntime: "warn", api.PlanNote: "warn",
 }
 
 // shownPlan is the plan of a deployment or a proposal on a page.
 type shownPlan struct {
 	Items    []item
 	Warnings []string
+	// Same means that there is a plan, and that it changes nothing.
+	Same bool
 }
 
-// showPlan describes a plan, and the backup of the data that it detaches. Both may be nil.
+// showPlan describes what a plan changes, and the backup of the data that it detaches. Both may be nil.
 func showPlan(plan *api.DeploymentPlan, backup *api.FinalBackup) (shown shownPlan) {
 	for _, line := range plan.Lines() {
-		shown.Items = append(shown.Items, item{planTones[line.Action], string(line.Action), line.Name, line.Detail})
+		if line.Action != api.PlanKeep {
+			tone := cmp.Or(planTones[line.Action], "info")
+			shown.Items = append(shown.Items, item{tone, string(line.Action), line.Name, line.Detail})
+		}
 	}
+	shown.Same = plan != nil && len(shown.Items) == 0
 	if plan.Destructive() {
 		shown.Warnings = append(shown.Warnings, "This deployment "+plan.Losses()+".")
 	}

@@ -181,6 +181,7 @@ func (l *call) appRows(apps []api.AppInfo, filter string, w *wrong) ([]appRow, i
 		func(a appState) bool { return !strings.Contains(string(a.Name), filter) })
 	slices.SortStableFunc(states, func(a, b appState) int { return order(b.Ails()) - order(a.Ails()) })
 	states, more := first(states, appsListed)
+	states = grouped(states) // only now, so that the previews of one app cannot push another's trouble off the page
 	rows := make([]appRow, len(states))
 	return rows, more, each(l, len(rows), func(i int) error {
 		services, err := l.rack.Services(l, states[i].Name)

@@ -39,6 +39,10 @@ type fakeRack struct {
 	older    bool          // the leader has no list of troubles
 	troubles []api.Trouble // nil for some of each sort
 
+	listed  []api.AppInfo // nil for the usual apps
+	noDumps bool          // the database has no backups besides its archive
+	rewinds *api.Archive  // nil for an archive of seven days
+
 	manifest *api.ManifestInfo // nil for heldText
 
 	sound     bool                 // it has no troubles
@@ -126,16 +130,22 @@ func (f *fakeRack) GetCaller(ctx context.Context, _ *pb.GetCallerRequest) (*pb.D
 
 func (f *fakeRack) GetRack(context.Context, *pb.GetRackRequest) (*pb.Document, error) {
 	return pb.Doc(api.RackInfo{
-		Name: "production", Domain: "apps.example.com", Version: "0.3.0", Servers: 3, Nodes: 4, Apps: 6 + f.moreApps,
+		Name: "production", Domain: "apps.example.com", Version: "0.3.0", Servers: 3, Nodes: 4, Apps: 8 + f.moreApps,
 		Processes: 14, Troubles: sick(f, 4),
 		Capacity: api.Amount{CPU: 24000, Memory: 96 * api.GiB}, Used: api.Amount{CPU: 9250, Memory: 31 * api.GiB},
 	}), nil
 }
 
 func (f *fakeRack) apps() []api.AppInfo {
+	if f.listed != nil {
+		return slices.Clone(f.listed)
+	}
 	newest := map[bool]api.DeploymentID{false: "D13", true: "D14"}[f.deploying]
 	return []api.AppInfo{
-		{Name: "shop", Status: "running", Release: "R12", Deployment: newest, Created: f.ago(9000 * time.Hour)},
+		{Name: "shop", Status: "running", Release: "R12", Deployment: newest, Created: f.ago(9000 * time.Hour),
+			PromotesFrom: "staging"},
+		{Name: "staging", Status: "running", Release: "R12"},
+		{Name: "shop-pr-7", Status: "running", Release: "R12", Preview: &api.PreviewOf{App: "shop", Pull: 7}},
 		{Name: "blog", Status: "running", Release: "R3", Deployment: "D3"}, {Name: "billing", Status: "updating",
 			Release: "R7", Deployment: "D8"},
 		{Name: "search-indexer", Status: "running", Release: "R4"}, {Name: "status", Status: "created"}, {Name: "postgres",
@@ -258,7 +268,10 @@ func (f *fakeRack) ListServices(_ context.Context, r *pb.AppRequest) (*pb.Docume
 func (f *fakeRack) ListResources(ctx context.Context, _ *pb.AppRequest) (*pb.Documents, error) {
 	database := api.ResourceInfo{Name: "database", Type: "postgres", Status: "running", Node: "node-2",
 		Image: "postgres:17", Backup: &api.Backup{Status: api.BackupProved, Ended: f.ago(7 * time.Hour)},
-		Process: "pdatabasedb", Activity: []string{"activity"}, End: []string{"end"}}
+		Service: "resource-database", Process: "pdatabasedb", Activity: []string{"activity"}, End: []string{"end"}}
+	if f.noDumps {
+		database.Backup = nil
+	}
 	if f.tokens[secretOf(ctx)].Role != api.RoleViewer {
 		database.URL = "postgres://app:" + secretValue + "@database.shop:5432/app"
 	}
@@ -311,7 +324,8 @@ func (f *fakeRack) GetBuild(_ context.Context, r *pb.ObjectRequest) (*pb.Documen
 	if r.GetId() == "B15" {
 		return pb.Doc(f.failedBuild()), nil
 	}
-	return pb.Doc(api.BuildInfo{ID: api.BuildID(r.GetId()), GitSHA: "8c1f0a" + r.GetId() + "d3e5b7a9c2",
+	release := map[string]api.ReleaseID{"B12": "R12", "B13": "R12"}[r.GetId()]
+	return pb.Doc(api.BuildInfo{ID: api.BuildID(r.GetId()), Release: release, GitSHA: "8c1f0a" + r.GetId() + "d3e5b7a9c2",
 		Description: "Show the price with tax"}), nil
 }
 
@@ -357,7 +371,11 @@ func (f *fakeRack) deployments() []api.Deployment {
 		{ID: "D13", App: "shop", Release: "R13", Previous: "R12", Author: "ci", Created: f.ago(42 * time.Minute),
 			Ended: f.ago(40 * time.Minute), Status: api.DeployFailed, Cause: "web did not get ready", Failure: f.failure()},
 		{ID: "D12", App: "shop", Release: "R12", Previous: "R11", Author: "ann", Created: at,
-			Ended: at.Add(6400 * time.Millisecond), Status: api.DeploySucceeded, Receipt: receipt},
+			Ended: at.Add(6400 * time.Millisecond), Status: api.DeploySucceeded, Receipt: receipt,
+			Plan: &api.DeploymentPlan{From: "R11", Services: []api.PlannedService{
+				{Service: "web", Action: api.PlanRestart, ImageChange: api.ImageBuilt},
+				{Service: "worker", Action: api.PlanKeep},
+			}}},
 		{ID: "D11", App: "shop", Release: "R11", Previous: "R10", Author: "ci", Created: f.ago(60 * time.Hour),
 			Ended: f.ago(60 * time.Hour), Status: api.DeploySuperseded, Cause: "replaced by D12"},
 	}
@@ -488,6 +506,9 @@ func (f *fakeRack) Session(stream grpc.BidiStreamingServer[pb.Frame, pb.Frame]) 
 		}
 		lines = append(lines, l)
 	}
+	lines[55].Text, lines[56].Text = "WARN the cache is cold", `{"level":"error","msg":"card declined"}`
+	lines = append(lines, api.LogLine{At: f.ago(time.Second), App: "shop", Service: "resource-database",
+		Process: "pdbdbdbdbdb", Stream: "stderr", Seq: 1, Text: "LOG:  checkpoint starting"})
 	if err := stream.Send(&pb.Frame{Kind: &pb.Frame_Lines{Lines: pb.Marshal(lines)}}); err != nil {
 		return err
 	}

@@ -72,6 +72,8 @@ var samples = map[string]string{
 	"apps/{app}/manifest/worker":           " name=mails&command=bin/mails&service=web",
 	"apps/{app}/manifest/cron":             " name=cleanup&schedule=@daily&command=x&service=web&zone=Asia/Tokyo",
 	"apps/{app}/manifest/migration":        " command=bin/migrate+--all",
+	"apps/{app}/manifest/edit-worker":      "service=thumbnails command=bin/thumbnails+--quality+90",
+	"apps/{app}/manifest/edit-cron":        "timer=invoices schedule=@daily&zone=UTC&command=bin/invoices&service=worker",
 	"apps/{app}/manifest/remove-worker":    "service=thumbnails",
 	"apps/{app}/manifest/remove-cron":      "timer=invoices",
 	"apps/{app}/manifest/remove-migration": "service=web",

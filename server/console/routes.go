@@ -102,6 +102,8 @@ func actions() map[string]action {
 		"apps/{app}/manifest/worker":           deployer(askAddWorker),
 		"apps/{app}/manifest/cron":             deployer(askAddCronJob),
 		"apps/{app}/manifest/migration":        deployer(askSetMigration),
+		"apps/{app}/manifest/edit-worker":      deployer(askEditWorker),
+		"apps/{app}/manifest/edit-cron":        deployer(askEditCronJob),
 		"apps/{app}/manifest/remove-worker":    deployer(askRemoveWorker),
 		"apps/{app}/manifest/remove-cron":      deployer(askRemoveCronJob),
 		"apps/{app}/manifest/remove-migration": deployer(askRemoveMigration),

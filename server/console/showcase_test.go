@@ -78,6 +78,16 @@ func (s showcase) WatchDeployment(_ *pb.ObjectRequest, stream grpc.ServerStreami
 	return stream.Send(pb.Doc(api.DeploymentUpdate{Deployment: deployments[0], Services: s.services("shop")}))
 }
 
+func (showcase) WatchBuild(_ *pb.WatchBuildRequest, stream grpc.ServerStreamingServer[pb.Frame]) error {
+	var lines []api.LogLine
+	for _, text := range []string{"[1/5] FROM docker.io/library/node:22-slim", "[2/5] COPY package*.json ./ (cached)",
+		"[3/5] RUN npm ci (cached)", "[4/5] COPY . .", "[5/5] RUN npm run build", "Compiled 214 modules in 3.1 s"} {
+		lines = append(lines, api.LogLine{Text: text})
+	}
+	return firstError(stream.Send(&pb.Frame{Kind: &pb.Frame_Lines{Lines: pb.Marshal(lines)}}),
+		stream.Send(&pb.Frame{Kind: &pb.Frame_Exit{Exit: &pb.Exit{}}}))
+}
+
 func (showcase) DiffReleases(context.Context, *pb.DiffReleasesRequest) (*pb.Document, error) {
 	return pb.Doc(api.ReleaseDiff{}), nil
 }
@@ -187,5 +197,6 @@ func (s showcase) shopLines() (lines []api.LogLine) {
 			Service: "web", Process: []api.ProcessID{"pqckiqeowoa", "pvtrrnlqaab", "pmoqgxmvayv"}[i%3],
 			Stream: "stdout", Seq: uint64(i + 1), Text: fmt.Sprintf(texts[i%len(texts)], 2+i*37%90)})
 	}
+	lines[31].Text, lines[36].Text = "WARN slow query in GET /search: 870ms", "ERROR order A-1071: the card was declined"
 	return lines
 }

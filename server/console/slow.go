@@ -26,7 +26,7 @@ func (l *call) streams() bool { return strings.Contains(l.r.Header.Get("Accept")
 // patient reports whether the request waits for slow answers.
 func (l *call) patient() bool { return l.streams() || l.query("wait") != "" }
 
-// slowAnswer is the last slow answer that a page has got. A view has one such question, and an app's header another.
+// slowAnswer is the last slow answer that a page has got. Each question of a page has its own.
 type slowAnswer struct {
 	key   string
 	at    time.Time

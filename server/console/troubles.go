@@ -17,6 +17,8 @@ type wrong struct {
 	App     api.AppName // of the page; "" for the rack
 	Only    []string    // the apps and teams of the caller's token; empty for all
 	Partial bool        // the page is about one thing, so an empty list says nothing of the rack
+	// fixes returns the buttons of a trouble; nil shows none.
+	fixes func(t *api.Trouble) []fix
 }
 
 // wrong returns the troubles of an app; "" returns all that the caller may see.
@@ -32,7 +34,7 @@ func (l *call) wrong(app api.AppName) (*wrong, error) {
 			t.Evidence[j] = withPageTimes(line)
 		}
 	}
-	w := &wrong{All: all, App: app, Only: l.who.Seen().Scope()}
+	w := &wrong{All: all, App: app, Only: l.who.Seen().Scope(), fixes: l.fixes}
 	if api.CodeOf(err) == api.CodeInvalid {
 		w.Unknown, err = err.Error(), nil
 	}
@@ -46,6 +48,7 @@ func (l *call) wrong(app api.AppName) (*wrong, error) {
 type troubleRow struct {
 	api.Trouble
 	Because string // the summary of its cause
+	Fixes   []fix
 }
 
 // Shown returns the first troubles.
@@ -55,7 +58,11 @@ func (w *wrong) Shown() (rows []troubleRow) {
 		summaries[w.All[i].Key] = w.All[i].Summary
 	}
 	for _, t := range w.All[:len(w.All)-w.More()] {
-		rows = append(rows, troubleRow{t, summaries[t.Cause]})
+		row := troubleRow{Trouble: t, Because: summaries[t.Cause]}
+		if w.fixes != nil {
+			row.Fixes = w.fixes(&t)
+		}
+		rows = append(rows, row)
 	}
 	return rows
 }
@@ -113,6 +120,8 @@ type appState struct {
 	State string
 	// Trouble is the one that matters most; nil if the app has none.
 	Trouble *api.Trouble
+	// Relation says what the app is to the one that it is listed under, such as "staging"; "" if it is under none.
+	Relation string
 }
 
 // Ails reports whether the app has a trouble.
@@ -130,7 +139,7 @@ func (w *wrong) states(apps ...api.AppInfo) []appState {
 	out := make([]appState, len(apps))
 	for i, a := range apps {
 		t := first[a.Name]
-		out[i] = appState{a, a.Status, t}
+		out[i] = appState{AppInfo: a, State: a.Status, Trouble: t}
 		switch {
 		case !a.Down.IsZero():
 			out[i].State = api.TroubleDown

@@ -32,6 +32,7 @@ func (f *fakeRack) ListTroubles(_ context.Context, r *pb.AppRequest) (*pb.Docume
 				Evidence: []string{"0 of 1 copies are ready"}, Next: []string{"slipway why resource-database -a blog"}},
 			{Key: "service/shop/worker", Kind: api.TroubleService, App: "shop", Object: "worker", State: api.TroubleCrashing,
 				Summary: "worker keeps crashing", Urgent: true, Since: f.ago(9 * time.Minute),
+				Undo:     &api.TroubleUndo{Release: "R11", Number: 11},
 				Evidence: []string{"copy 2 has crashed 11 times", "pyyyyyyyyyy exited by itself with code 7", "last line: " + hostile},
 				Next:     []string{"slipway why worker -a shop", "slipway logs --process pyyyyyyyyyy --last 50 --no-follow -a shop"}},
 			{Key: "build/status/status", Kind: api.TroubleBuild, App: "status", Object: "status", State: "failed",
@@ -96,7 +97,7 @@ func TestAnAppInTroubleIsNotGreen(t *testing.T) {
 
 func TestALargeRackNamesItsAppsInTrouble(t *testing.T) {
 	s := newSite(t)
-	s.rack.moreApps = 994
+	s.rack.moreApps = 992
 	s.has(t, "apps/postgres/timers", "All 1,000 apps", `<i class="bad"></i>shop <small>crashing`, `<i class="ok"></i>postgres`,
 		"!search-indexer")
 }

@@ -208,7 +208,7 @@ func difference(have, set map[string]string, replace bool) (items []item) {
 		case old != "" && set[name] == "":
 			items = append(items, item{Tone: "bad", Word: "empty", Name: name, Says: "will be set to an empty value"})
 		case old != set[name]:
-			items = append(items, item{Tone: "warn", Word: "change", Name: name})
+			items = append(items, item{Tone: "info", Word: "change", Name: name})
 		default:
 			same++
 		}

@@ -143,6 +143,9 @@ func (f *fakeRack) AddDomains(context.Context, *pb.DomainsRequest) (*pb.Document
 }
 
 func (f *fakeRack) archive() *api.Archive {
+	if f.rewinds != nil {
+		return f.rewinds
+	}
 	return &api.Archive{Windows: []api.Window{{From: f.ago(7 * day), To: f.ago(2 * time.Second)}},
 		Stalled: sick(f, &api.Setback{Since: f.ago(12 * time.Minute), Message: "the disk of server-2 is full"})}
 }
@@ -179,6 +182,9 @@ func (f *fakeRack) ListVolumes(context.Context, *pb.AppRequest) (*pb.Documents, 
 }
 
 func (f *fakeRack) ListBackups(context.Context, *pb.AppRequest) (*pb.Documents, error) {
+	if f.noDumps {
+		return &pb.Documents{}, nil
+	}
 	all := []api.Backup{{ID: "K3", Author: "ann", Before: "K2"}, {ID: "K2"}, {ID: "K1"}}
 	for i := range all {
 		b := &all[i]

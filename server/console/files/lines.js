@@ -49,7 +49,7 @@ export function addLines({ html, dropped }) {
 		note(row);
 		waiting.push(row);
 		fresh++;
-		if (row.className === "stderr") errors++;
+		if (row.className === "bad") errors++;
 	}
 	if (dropped) waiting.push(Object.assign(document.createElement("li"), { className: "system", innerHTML: `<i></i><i></i><span>${Number(dropped)} log lines were skipped because they arrived too fast</span>` }));
 	if (!waiting.length && !list.children.length) document.getElementById("no-lines").textContent = "No log lines yet.";
