@@ -52,7 +52,7 @@ func askRollback(l *call) (*form, error) {
 	return l.deploymentForm(f, func() (api.Deployment, error) { return back(l, l.app(), string(r.ID)) })
 }
 
-var changeTones = map[string]string{"add": "ok", "change": "info", "remove": "bad"}
+var changeTones = map[string]string{"add": "ok", "change": "info", "remove": "off"}
 
 // changedVariables names the variables that differ between two releases; from "" is the active one. If the rack has
 // one of them no more, there are none.

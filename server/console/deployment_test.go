@@ -53,6 +53,7 @@ func TestADeploymentHasItsChangesAndItsBuildLog(t *testing.T) {
 	if !strings.Contains(below, "cc -o shop main.c") || strings.Contains(below, "reuses") {
 		t.Errorf("the build log should follow the plan:\n%s", below)
 	}
+	s.has(t, "apps/shop/deployments/D12", "53 earlier lines")
 	s.has(t, "apps/shop/deployments/D13", "Build log of v12, whose images this release reuses", "cc -o shop main.c")
 	s.has(t, "apps/shop/deployments/D14", "is being deployed", "The log could not be loaded: node node-3 is down")
 }

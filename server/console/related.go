@@ -1,11 +1,15 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"slipway/api"
 )
+
+// staging is the relation of an app to the next one in its pipeline.
+const staging = "staging"
 
 // relation ties an app to the one that it is listed under.
 type relation struct {
@@ -29,7 +33,7 @@ func relationsOf(apps []appState) relations {
 		}
 	}
 	for i := range apps {
-		relate(apps[i].PromotesFrom, apps[i].Name, "staging")
+		relate(apps[i].PromotesFrom, apps[i].Name, staging)
 	}
 	for i := range apps {
 		if a := &apps[i]; a.Preview != nil {
@@ -57,7 +61,10 @@ func grouped(apps []appState) []appState {
 		apps[i].Relation = related[apps[i].Name].word
 		place[related.top(apps[i].Name)] = i
 	}
-	rank := func(a *appState) int { return 2*place[related.top(a.Name)] + order(a.Relation != "") }
-	slices.SortStableFunc(apps, func(a, b appState) int { return rank(&a) - rank(&b) })
+	slices.SortStableFunc(apps, func(a, b appState) int {
+		return cmp.Or(place[related.top(a.Name)]-place[related.top(b.Name)],
+			order(a.Relation != "")-order(b.Relation != ""),
+			order(a.Relation != staging)-order(b.Relation != staging))
+	})
 	return apps
 }

@@ -27,6 +27,7 @@ func TestStagingAndPreviewsStandUnderProduction(t *testing.T) {
 	preview := &api.PreviewOf{App: "a", Pull: 7}
 	for want, apps := range map[string][]api.AppInfo{
 		"c +a +d b": {{Name: "a"}, {Name: "b"}, {Name: "c", PromotesFrom: "a"}, {Name: "d", Preview: preview}},
+		"m +s +c":   {{Name: "c", Origin: "m"}, {Name: "m", PromotesFrom: "s"}, {Name: "s"}},
 		"b +a":      {{Name: "a"}, {Name: "b", Origin: "a", PromotesFrom: "a"}},
 		"a +c b":    {{Name: "a"}, {Name: "b"}, {Name: "c", Origin: "a"}},
 		"b d":       {{Name: "b", PromotesFrom: "hidden"}, {Name: "d", Preview: preview}},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -66,6 +67,9 @@ func (f *fakeRack) WatchBuild(r *pb.WatchBuildRequest, stream grpc.ServerStreami
 		return pb.Error(api.Errorf(api.CodeUnavailable, "node node-3 is down"))
 	}
 	lines := []api.LogLine{{Text: "[2/3] RUN make"}, {Text: "cc -o shop main.c"}, {Text: hostile}, {Text: "make: *** Error 1"}}
+	if r.GetBuild() == "B12" {
+		lines = append(slices.Repeat([]api.LogLine{{Text: "cc -c cart.c"}}, 250), lines[:3]...)
+	}
 	if err := stream.Send(&pb.Frame{Kind: &pb.Frame_Lines{Lines: pb.Marshal(lines)}}); err != nil {
 		return err
 	}
