@@ -6,7 +6,7 @@ type DeployStarted struct {
 	Build BuildID `json:"build"`
 	// Notes say how the source was read, and what you should check.
 	Notes []string `json:"notes,omitempty"`
-	// Warnings say which data the deployment will leave behind, and whether it removes the last public service.
+	// Warnings say what makes the deployment's plan destructive, such as data that it will leave behind.
 	Warnings []string `json:"warnings,omitempty"`
 }
 

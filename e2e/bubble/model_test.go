@@ -57,6 +57,9 @@ func program(ctx context.Context, p *fake.Process) int {
 		name, value, _ := strings.Cut(e, "=")
 		env[name] = value
 	}
+	if slices.Contains(p.Args, "npm") { // a script of package.json
+		return 0
+	}
 	if at := slices.Index(p.Args, "migrate"); at >= 0 {
 		if err := migrate(p, p.Args[at+1]); err != nil {
 			fmt.Fprintln(p.Stderr, err)

@@ -130,7 +130,7 @@ func (v *View) Gates(p *Proposal, now time.Time) (gates []api.Gate) {
 			gate.Text = "a person must approve it"
 		}
 		if !approval {
-			gate.Text = "a person must approve it, because it leaves data behind or removes the last public service"
+			gate.Text = "a person must approve it, because it " + p.Plan.Losses()
 		}
 		if gate.Open = p.Approver != ""; gate.Open {
 			gate.Text = "approved by " + p.Approver

@@ -119,7 +119,7 @@ func planNotes(v *state.View, r *api.Release) []string {
 		return nil
 	}
 	warning := "this release " + plan.Losses() + "; " + effectOnData(plan)
-	if plan.From != "" {
+	if plan.From != "" && len(plan.UntriedHooks()) == 0 {
 		warning += "; to undo its deployment, run: " + api.RollbackCommand(a.Name, plan.From)
 	}
 	return append([]string{warning}, advice(v, plan, Candidate{Release: r})...)

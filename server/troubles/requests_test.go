@@ -9,6 +9,7 @@ import (
 
 	"slipway/api"
 	"slipway/internal/requests"
+	"slipway/raftstore/state"
 	"slipway/server/troubles"
 )
 
@@ -221,4 +222,20 @@ func TestTheRightOneOfSeveralReleasesIsNamed(t *testing.T) {
 	r.release()
 	r.serve(time.Minute, checkouts(10))
 	r.says(r.want(checkoutFails)[0], "100% of POST /checkout requests are failing, starting with v5 (0% before)", "rollback v4")
+}
+
+func TestFailuresAfterARollbackPointToTheMigration(t *testing.T) {
+	r := &visited{rack: running(t)}
+	r.serve(5*time.Minute, checkouts(0))
+	a, _ := r.State.View().App("shop")
+	old, _ := r.State.View().Release(a.Release)
+	back := *old
+	back.ID = "RBACK"
+	migration := &api.PlannedMigration{App: "shop", Release: 18, Restorable: []api.ResourceName{"db"}}
+	r.apply(state.CreateRelease{Release: back}, state.CreateDeployment{AtOnce: true, Deployment: api.Deployment{
+		ID: "DBACK", App: "shop", Release: back.ID, Plan: &api.DeploymentPlan{From: old.ID, Migration: migration},
+	}})
+	r.do("run 40s")
+	r.serve(45*time.Second, checkouts(2))
+	r.says(r.want(checkoutFails)[0], "v18 ran a migration", "slipway resources restore db --before-release v18 -a shop")
 }

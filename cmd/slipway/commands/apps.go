@@ -259,7 +259,8 @@ func (s CLI) lockCommand() *cobra.Command {
 		Example: "  slipway apps lock hello\n  slipway apps lock hello --data", Args: shell.Between(0, 1),
 		Long: "Protect an app from being deleted until you run `slipway apps unlock`.\n\n" +
 			"With --data, the rack also refuses unconfirmed deployments from scripts if they\n" +
-			"would detach data or remove the app's last public service.",
+			"would detach data, remove the app's last public service, drop a cron job that\n" +
+			"nobody removed, or run a guessed hook for the first time.",
 		Run: func(ctx context.Context, args []string) error { return s.withApp(s.lockApp(true, data))(ctx, args) },
 	})
 	c.Flags().BoolVar(&data, "data", false, "also refuse destructive deployments that nobody has confirmed")
