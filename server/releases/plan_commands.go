@@ -136,13 +136,19 @@ func timerChanges(old, t api.Timer, live, next authored) (names []string) {
 func removedByUser(v *state.View, name api.TimerName, old, next authored) bool {
 	addedInRack := old.held != nil && !old.derived.Has("timers", string(name))
 	if origin, ok := v.Build(next.build.Promoted); ok && next.build.ID != old.build.ID {
-		return !(addedInRack && old.build.Promoted == "") && hadTimer(v, origin.App, name)
+		return (!addedInRack || wasPromoted(v, old.build, name)) && hadTimer(v, origin.App, name)
 	}
 	if (old.held == nil) != (next.held == nil) {
 		return false
 	}
 	// An edit in the rack keeps the derived manifest. A new source cannot remove what it never had.
 	return !addedInRack || old.held.Derived == next.held.Derived
+}
+
+// wasPromoted reports whether a build got a cron job from the app that it was promoted from.
+func wasPromoted(v *state.View, b *api.Build, name api.TimerName) bool {
+	origin, ok := v.Build(b.Promoted)
+	return ok && edit.ValuesOf(origin.Manifest).Has("timers", string(name))
 }
 
 // hadTimer reports whether any release of an app has a cron job.

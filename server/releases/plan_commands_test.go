@@ -112,7 +112,11 @@ func TestPlanOfCronJobsAndHooks(t *testing.T) {
 		"lost to a new source": {inConsole, derived(plainWeb + "environment: [A=1]"), removed, true},
 		"lost to a promotion":  {inConsole, promoted(derived(plainWeb)), removed, true},
 		"lost to a clone":      {inConsole, promoted(inConsole, derived(plainWeb)), removed, true},
-		"never in staging":     {inFile(withTimer), promoted(inFile(plainWeb)), removed, true},
+		"lost a promotion later": {
+			version{text: withTimer, staging: []version{derived(plainWeb)}}, promoted(inConsole, derived(plainWeb)), removed, true,
+		},
+		"staging takes it back": {promoted(inConsole), promoted(derived(plainWeb)), removed, false},
+		"never in staging":      {inFile(withTimer), promoted(inFile(plainWeb)), removed, true},
 
 		"a hook in a file":     {derived(plainWeb), inFile(withHook("up")), added, false},
 		"a hook in a form":     {derived(plainWeb), edited(plainWeb, withHook("up")), added, false},
