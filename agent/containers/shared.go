@@ -24,7 +24,7 @@ import (
 // server is, until the container has it.
 func (c *Engine) subdirectory(a *api.Assignment, v api.Volume, volume string) (runtime.Mount, error) {
 	at := filepath.Join(c.shares(a.Process), fmt.Sprintf("%x", sha256.Sum256([]byte(v.Path))))
-	dir, err := openSubdirectory(volume, v.Sub)
+	dir, err := openSubdirectory(volume, v.Sub, forAnyUser(a, v))
 	if err != nil {
 		return runtime.Mount{}, api.Errorf(api.CodeInvalid,
 			"service %s: %q must be a directory in volume %s, and no link that leaves it: %w", a.Service, v.Sub, v.Name, err)
@@ -53,10 +53,16 @@ func makeMountPoint(at string, source *os.File) error {
 	return errors.Join(os.MkdirAll(filepath.Dir(at), 0o700), os.WriteFile(at, nil, 0o600))
 }
 
-// openSubdirectory opens a directory or a file in a volume. New directories get the owner of the volume.
-func openSubdirectory(volume, sub string) (*os.File, error) {
+// openSubdirectory opens a directory or a file in a volume. New directories get the owner of the volume, and are
+// writable for every user if the volume is. anyUser opens an empty volume to all users first.
+func openSubdirectory(volume, sub string, anyUser bool) (*os.File, error) {
 	if err := os.Mkdir(volume, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, err
+	}
+	if anyUser {
+		if err := openToAll(volume, ""); err != nil {
+			return nil, err
+		}
 	}
 	root, err := os.OpenRoot(volume)
 	if err != nil {
@@ -73,6 +79,9 @@ func openSubdirectory(volume, sub string) (*os.File, error) {
 		if err = root.Mkdir(dir, 0o755); err == nil {
 			err = root.Lchown(dir, int(owner.Uid), int(owner.Gid))
 		}
+		if err == nil && info.Mode().Perm() == 0o777 {
+			err = root.Chmod(dir, 0o777)
+		}
 		if err != nil && !errors.Is(err, fs.ErrExist) {
 			return nil, err
 		}
@@ -83,11 +92,18 @@ func openSubdirectory(volume, sub string) (*os.File, error) {
 	return root.OpenFile(sub, os.O_RDONLY|unix.O_DIRECTORY, 0)
 }
 
-// openVolumes does what api.Volume.AnyUser says, after the runtime has created the volumes. A failure does not keep the
-// process from starting, because it may not need that.
+// forAnyUser reports whether every user may write to a volume that starts empty. The first process to mount it may run
+// as root, while its workers or another service do not. Compose services get Docker's behavior, and resources their
+// image's.
+func forAnyUser(a *api.Assignment, v api.Volume) bool {
+	return v.AnyUser || v.Kept() && !v.ReadOnly && a.Spec.Docker == "" && a.Spec.Resource == ""
+}
+
+// openVolumes does what forAnyUser says, after the runtime has created the volumes. A failure does not keep the process
+// from starting, because it may not need that.
 func (c *Engine) openVolumes(a *api.Assignment) {
 	for _, v := range a.Spec.Volumes {
-		if !v.AnyUser {
+		if !forAnyUser(a, v) {
 			continue
 		}
 		if err := ignoreGone(openToAll(c.pathOf(a, v), v.Sub)); err != nil && c.Log != nil {

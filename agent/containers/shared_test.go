@@ -7,7 +7,7 @@ import (
 
 func TestASubdirectoryStaysInItsVolume(t *testing.T) {
 	volume := t.TempDir() + "/volume"
-	dir, err := openSubdirectory(volume, "a/b")
+	dir, err := openSubdirectory(volume, "a/b", false)
 	if err != nil || !exists(volume+"/a/b") {
 		t.Fatal(err)
 	}
@@ -16,7 +16,7 @@ func TestASubdirectoryStaysInItsVolume(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, sub := range []string{"link", "link/below"} {
-		if _, err := openSubdirectory(volume, sub); err == nil {
+		if _, err := openSubdirectory(volume, sub, false); err == nil {
 			t.Errorf("%s has led out of the volume", sub)
 		}
 	}

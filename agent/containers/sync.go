@@ -29,7 +29,7 @@ func (c *Engine) mountWithFiles(ctx context.Context, a *api.Assignment, v api.Vo
 		return m, fmt.Errorf("copy the source's files into volume %s of service %s: %w", v.Name, a.Service, err)
 	}
 	m, err = c.mount(a, v)
-	m.Claim = a.Spec.Docker != "" && v.Kept() && !v.ReadOnly
+	m.Claim = a.Spec.Resource == "" && v.Kept() && !v.ReadOnly
 	m.ClaimFiles = v.Sync != "" && !v.ReadOnly
 	return m, err
 }

@@ -26,6 +26,7 @@ func TestOneRack(t *testing.T) {
 		"follow": logsFollowDeploys, "tools": toolsReachProcesses, "ports": portsAreReached, "runs": runsPassOnTheirEnd, "edit": envIsEdited,
 		"restart": restartReplaces, "kept": databaseOutlivesDeploys, "delete": deleteLeavesNothing, "share": canaryGoesBack,
 		"blind": canarySeesMoreThanErrors, "asks": canaryFollowsQueries, "compose": composeFileRuns,
+		"writable": newVolumesAreWritable,
 	})
 }
 
