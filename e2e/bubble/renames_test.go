@@ -94,6 +94,16 @@ func TestRenamesKeepTheData(t *testing.T) {
 	})
 }
 
+func TestARollbackKeepsTheAddressOfARenamedApp(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		r.must(r.CreateApp(r.ctx, "shop"))
+		r.deployImages("shop", `services: {web: {image: app, port: 80, environment: ["OWN=${SERVICE_URL}"]}}`, "web")
+		r.types("slipway apps rename shop staging") // the node has the image under this name too
+		r.rollBack("staging", "v1")
+		r.mentions("the address", r.variable("staging", "OWN"), "staging.rack.test")
+	})
+}
+
 func TestUnsafeRenamesAreRefused(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		refused := func(text, old, changed, want string) {

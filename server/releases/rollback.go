@@ -48,8 +48,8 @@ func (mk *Maker) RolledBack(
 	return r, mk.CheckLinks(v, a, r)
 }
 
-// withOldVariables returns a new release with the build and the variables of an old one. Shared values and the
-// passwords of resources never go back.
+// withOldVariables returns a new release with the build and the variables of an old one. Shared values, the
+// passwords of resources and the app's name in its addresses never go back.
 func (mk *Maker) withOldVariables(
 	v *state.View, a *api.App, old *api.Release, id api.ReleaseID, author, description string,
 ) (*api.Release, error) {
@@ -61,7 +61,8 @@ func (mk *Maker) withOldVariables(
 	if err != nil {
 		return nil, err
 	}
-	if maps.Equal(env, renewed) && len(v.NewerShared(a, old.ID)) == 0 {
+	renamed := !old.Created.After(a.Returned) // a rename sets Returned
+	if !renamed && maps.Equal(env, renewed) && len(v.NewerShared(a, old.ID)) == 0 {
 		return mk.Again(old, id, author, description, old.Services)
 	}
 	return mk.compileWith(old, renewed, id, author, description)
