@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"slipway/api"
+	"slipway/internal/volumename"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
 )
@@ -90,8 +91,8 @@ func volumeFor(service api.ServiceName, kind string, n *tree.Node) api.Volume {
 		ReadOnly: kind != claim && n.Get("accessMode").String("") == "ReadOnlyMany",
 		AnyUser:  true,
 	}
-	if !volumeName.MatchString(v.Name) {
-		v.Name = managedName(v.Name)
+	if !volumename.Valid(v.Name) {
+		v.Name = volumename.OfPath(v.Name)
 	}
 	if handle := n.Get("volumeHandle").String(""); handle != "" && kind != claim {
 		// The volume belongs to one app, and must keep its directories in a clone and after a rename.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"slipway/api"
+	"slipway/internal/volumename"
 	"slipway/manifest/internal/tree"
 )
 
@@ -42,7 +43,7 @@ func (l *Loader) Renames(spec *api.ServiceSpec, n *tree.Node) {
 // nameOrPath returns the name of a volume that is written as a name or as a bare path.
 func nameOrPath(written string) string {
 	if strings.HasPrefix(written, "/") {
-		return managedName(written)
+		return volumename.OfPath(written)
 	}
 	return written
 }

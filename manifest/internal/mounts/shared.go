@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"slipway/api"
+	"slipway/internal/volumename"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
 )
@@ -23,7 +24,7 @@ func (l *Loader) Declare(n *tree.Node) {
 	}
 	l.declared = map[string]*tree.Node{}
 	for _, f := range n.Entries() {
-		if !volumeName.MatchString(f.Name) {
+		if !volumename.Valid(f.Name) {
 			l.Problem(f.Value, "volume name %s invalid, must be up to 63 letters, digits, _, - and ., and begin with a letter or digit",
 				tree.Quote(f.Name))
 		}

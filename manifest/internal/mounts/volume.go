@@ -4,14 +4,12 @@ package mounts
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
 	"path"
 	"slices"
 	"strings"
 
 	"slipway/api"
-	"slipway/api/pattern"
+	"slipway/internal/volumename"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
 )
@@ -26,8 +24,6 @@ var systemDirs = []string{
 	"/bin", "/boot", "/cgroup", "/dev", "/etc", "/lib", "/lib32", "/lib64", "/proc", "/root", "/run", "/sbin", "/sys",
 	"/usr", "/var/lib", "/var/log", "/var/run",
 }
-
-var volumeName = pattern.New(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$`)
 
 // Loader reads mounts.
 type Loader struct {
@@ -163,7 +159,7 @@ func directory(n *tree.Node) api.Mount {
 		at = strings.TrimSuffix(at, "/")
 	}
 	size, _ := values.ParseSize(n.Get("sizeLimit").String(""))
-	return api.Mount{ID: managedName(n.Get("id").String(at)), Path: at, Memory: n.Get("medium").String("") == "Memory",
+	return api.Mount{ID: volumename.OfPath(n.Get("id").String(at)), Path: at, Memory: n.Get("medium").String("") == "Memory",
 		Size: size}
 }
 
@@ -196,8 +192,8 @@ func (l *Loader) namedVolume(spec *api.ServiceSpec, n *tree.Node, name, to, mode
 		return v, true
 	}
 	if strings.HasPrefix(name, "/") {
-		name = managedName(name)
-	} else if !volumeName.MatchString(name) {
+		name = volumename.OfPath(name)
+	} else if !volumename.Valid(name) {
 		l.Problem(n, "service %s: volume %s must have an absolute path or a name as its source", spec.Name, tree.Quote(n.Source))
 		return api.Volume{}, false
 	}
@@ -225,7 +221,7 @@ func (l *Loader) sourceVolume(spec *api.ServiceSpec, n *tree.Node, from, to, mod
 	}
 	l.Warn(n, "service %s: the source of volume %s is a directory kept by the rack, not one of the node",
 		spec.Name, tree.Quote(n.Source))
-	return api.Volume{Name: managedName(host), Path: to, ReadOnly: mode == "ro"}, true
+	return api.Volume{Name: volumename.OfPath(host), Path: to, ReadOnly: mode == "ro"}, true
 }
 
 // checkHostPath reports whether the rack gives a service a directory of its node.
@@ -279,29 +275,4 @@ func (l *Loader) free(spec *api.ServiceSpec, n *tree.Node, path string) bool {
 // within reports whether p is one of dirs, or below one.
 func within(p string, dirs []string) bool {
 	return slices.ContainsFunc(dirs, func(dir string) bool { return p == dir || strings.HasPrefix(p, dir+"/") })
-}
-
-// managedName converts a path to a name: "/var/data" becomes "var-data". Characters that are not valid in a name
-// become "_". If the result could be ambiguous, it ends in a hash of the path.
-func managedName(p string) string {
-	p = strings.Trim(path.Clean(p), "/")
-	name := strings.ReplaceAll(p, "/", "-")
-	if volumeName.MatchString(name) && !strings.Contains(p, "-") {
-		return name
-	}
-	clean := strings.Map(func(r rune) rune {
-		if r < 0x80 && volumeName.MatchString("a"+string(r)) {
-			return r
-		}
-		return '_'
-	}, name)
-	if len(clean) > 40 {
-		clean = clean[:40]
-	}
-	return "v" + clean + "-" + digest(p)
-}
-
-func digest(s string) string {
-	sum := sha256.Sum256([]byte(s))
-	return hex.EncodeToString(sum[:4])
 }

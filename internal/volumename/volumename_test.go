@@ -1,4 +1,4 @@
-package mounts
+package volumename
 
 import (
 	"path"
@@ -13,7 +13,7 @@ func TestManagedNames(t *testing.T) {
 	for from, want := range map[string]string{
 		"/data": "data", "/var/data/": "var-data", "/a.b/c_d": "a.b-c_d",
 	} {
-		if got := managedName(from); got != want {
+		if got := OfPath(from); got != want {
 			t.Errorf("%s is kept as %q, want %q", from, got, want)
 		}
 	}
@@ -27,17 +27,17 @@ func TestManagedNames(t *testing.T) {
 	})
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := some.Draw(t, "a"), some.Draw(t, "b")
-		x, y := managedName(a), managedName(b)
+		x, y := OfPath(a), OfPath(b)
 		if (path.Clean(a) == path.Clean(b)) != (x == y) {
 			t.Fatalf("%q is kept as %q, %q as %q", a, x, b, y)
 		}
-		if !volumeName.MatchString(x) {
+		if !Valid(x) {
 			t.Fatalf("%q is kept as %q, which is no name", a, x)
 		}
 	})
 	for _, pair := range [][2]string{{"/var/my-data", "/var/my/data"}, {"/a b", "/a_b"}, {"/é", "/è"}} {
-		if managedName(pair[0]) == managedName(pair[1]) {
-			t.Errorf("%s and %s are kept as %q", pair[0], pair[1], managedName(pair[0]))
+		if OfPath(pair[0]) == OfPath(pair[1]) {
+			t.Errorf("%s and %s are kept as %q", pair[0], pair[1], OfPath(pair[0]))
 		}
 	}
 }
