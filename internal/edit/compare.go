@@ -87,3 +87,41 @@ func HasAny(manifest, without, with string) bool {
 			return len(probe.patch(c)) == 0 && equal(probe.root, docs[0].root)
 		})
 }
+
+// ResourceTypes returns the types of the resources in some manifests, by name. A later manifest wins.
+func ResourceTypes(manifests ...string) map[string]string {
+	types := map[string]string{}
+	for _, manifest := range manifests {
+		d, err := parseExpanded(manifest)
+		if err != nil {
+			continue
+		}
+		for _, name := range names(d.at("resources")) {
+			types[name] = d.resourceType(name)
+		}
+	}
+	return types
+}
+
+// EntryAt returns the path of the entry that has a line of a manifest, such as timers.cleanup; "" if that is not known.
+func EntryAt(manifest string, line int) string {
+	d, err := parse(manifest)
+	if err != nil {
+		return ""
+	}
+	var keys []string
+	for n := d.root; len(keys) < entryDepth; {
+		last := -1
+		for i := range names(n) {
+			if n.Content[2*i].Line <= line {
+				last = i
+			}
+		}
+		if last < 0 {
+			break
+		}
+		keys = append(keys, n.Content[2*last].Value)
+		n = n.Content[2*last+1]
+	}
+	return strings.Join(keys, ".")
+}

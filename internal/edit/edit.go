@@ -84,16 +84,15 @@ func (d *document) change(c api.ManifestChange) error {
 			d.add(d.root, "environment", name)
 		}
 		return nil
+	case api.AddVolume:
+		_, err := d.addVolume(c, d)
+		return err
 	}
-	name, service, err := d.service(c.Service, c.Kind == api.SetImage)
+	_, service, err := d.service(c.Service, c.Kind == api.SetImage)
 	if err != nil {
 		return err
 	}
 	switch c.Kind {
-	case api.AddVolume:
-		if !d.add(service, "volumes", path.Clean(c.Path)) {
-			return api.Errorf(api.CodeConflict, "service %s has the volume %s already", name, c.Path)
-		}
 	case api.SetPort:
 		d.setPort(service, c.Port)
 	case api.SetImage:

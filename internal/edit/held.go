@@ -55,7 +55,7 @@ func (d *document) serviceOf(c api.ManifestChange) string {
 // volumeAt returns the volume that a service mounts at a path, or nil.
 func (d *document) volumeAt(service, dir string) *yaml.Node {
 	keys := []string{"services", service, "volumes"}
-	list := cmp.Or(d.at(keys...), &yaml.Node{})
+	list := cmp.Or(lookUp(d.root, keys...), &yaml.Node{})
 	if i := indexOf(list, text(path.Clean(dir)), keys); i >= 0 {
 		return list.Content[i]
 	}
@@ -65,7 +65,8 @@ func (d *document) volumeAt(service, dir string) *yaml.Node {
 // isDetail reports whether an edit changes one key inside an entry.
 func isDetail(c api.ManifestChange) bool { return c.Kind != api.AddItem && len(c.Keys) > entryDepth }
 
-// intent returns the edits that a change stands for even if the source currently says the same.
+// intent returns the edits that a change stands for even if the source currently says the same. The manifest has the
+// change already.
 func (d *document) intent(c api.ManifestChange) []api.ManifestChange {
 	service := d.serviceOf(c)
 	switch c.Kind {
@@ -93,7 +94,7 @@ func record(h api.Held, c api.ManifestChange, next string) []api.ManifestChange 
 		return whole
 	}
 	d, before, after := docs[0], docs[1], docs[2]
-	intent := before.intent(c)
+	intent := after.intent(c)
 	touched := append(diff(before.root, after.root), intent...)
 	edits := slices.DeleteFunc(slices.Clone(h.Edits), func(e api.ManifestChange) bool { return replaces(touched, e) })
 	edits = append(edits, intent...)
@@ -142,7 +143,7 @@ func Rebase(h api.Held, derived string) (_ api.Held, notes []string, err error) 
 		return h, nil, err
 	}
 	next, old := docs[0], docs[1]
-	if skipped := next.patch(h.Edits...); len(skipped) > 0 {
+	if skipped := newlySkipped(h, next.patch(h.Edits...)); len(skipped) > 0 {
 		notes = append(notes, "these changes of yours have no effect, because the source no longer has what they "+
 			"apply to: "+strings.Join(Describe(skipped), "; "))
 	}
@@ -166,6 +167,17 @@ func Rebase(h api.Held, derived string) (_ api.Held, notes []string, err error) 
 	}
 	h.Derived = derived
 	return h, notes, cmp.Or(next.err, err)
+}
+
+// newlySkipped leaves out the edits that had no effect with the previous source either, so that the user hears of each
+// only once.
+func newlySkipped(h api.Held, skipped []api.ManifestChange) []api.ManifestChange {
+	previous, err := parseExpanded(h.Derived)
+	if err != nil {
+		return skipped
+	}
+	known := previous.patch(h.Edits...)
+	return slices.DeleteFunc(skipped, func(c api.ManifestChange) bool { return replaces(known, c) })
 }
 
 // hidingEdits returns the user's edits that keep a change of the source out of the resulting manifest.

@@ -93,6 +93,20 @@ func TestAnEditLastsUntilTheUserTakesItBack(t *testing.T) {
 	rebasesTo(t, changed(t, h, retyped(three)), one, one)
 }
 
+func TestAnEditWithoutEffectIsMentionedOnce(t *testing.T) {
+	h := changed(t, derivedAs(services("a: {scale: 1}, b: {scale: 1}")), retyped(services("a: {scale: 2}, b: {scale: 2}")))
+	for _, step := range [][3]string{ // derived, result, the end of the note
+		{"b: {scale: 1}", "b: {scale: 2}", "apply to: set services.a.scale"}, {"b: {scale: 1}", "b: {scale: 2}", ""},
+		{"c: {}", "c: {}", "apply to: set services.b.scale"}, {"c: {}", "c: {}", ""},
+	} {
+		var notes string
+		h, notes = rebasesTo(t, h, services(step[0]), services(step[1]))
+		if !strings.HasSuffix(notes, step[2]) || (notes == "") != (step[2] == "") {
+			t.Errorf("with %s, the notes are %q, want %q", step[0], notes, step[2])
+		}
+	}
+}
+
 func TestResourcesAndVolumesFollowTheUser(t *testing.T) {
 	add := api.ManifestChange{Kind: api.AddResource, Type: "postgres"}
 	plain, linked := services("web: {port: 1}"), services("web: {port: 1, resources: [database]}")+database

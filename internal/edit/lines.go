@@ -20,9 +20,11 @@ func Lines(manifest string, services []api.ServiceName, changes ...api.ManifestC
 		return lines(services, changes, (*document).change)
 	}
 	return lines(services, changes, func(d *document, c api.ManifestChange) error {
-		err := cmp.Or(old.checkNew(c), d.change(c))
-		d.keepLists(old)
-		return err
+		defer d.keepLists(old)
+		if c.Kind == api.AddVolume {
+			return d.volumeLines(c, old)
+		}
+		return cmp.Or(old.checkNew(c), d.change(c))
 	})
 }
 
@@ -43,10 +45,11 @@ func (d *document) keepLists(old *document) {
 			if list == nil || had == nil || had.Kind != yaml.SequenceNode {
 				continue
 			}
-			added := slices.DeleteFunc(list.Content, func(n *yaml.Node) bool {
-				return slices.ContainsFunc(had.Content, func(o *yaml.Node) bool { return o.Value == n.Value })
-			})
-			list.Content, list.Style = slices.Concat(had.Content, added), had.Style
+			added := list.Content
+			list.Content, list.Style = slices.Clone(had.Content), had.Style
+			for _, item := range added {
+				d.putItem([]string{"services", name, key}, item)
+			}
 		}
 	}
 }
@@ -73,7 +76,11 @@ func ComposeLines(manifest string, services []api.ServiceName, changes ...api.Ma
 			others = append(others, c)
 		}
 	}
-	out, err := lines(services, others, (*document).compose)
+	old, err := parse(manifest)
+	if err != nil { // it may be YAML only when its variables are filled in
+		old, _ = parse("")
+	}
+	out, err := lines(services, others, func(d *document, c api.ManifestChange) error { return d.compose(c, old) })
 	if err != nil || len(resources) == 0 {
 		return out, err
 	}
@@ -116,8 +123,9 @@ func lines(
 	return d.write()
 }
 
-func (d *document) compose(c api.ManifestChange) error {
-	_, service, err := d.service(c.Service, false)
+// compose writes a change as lines of the Compose file that old was converted from.
+func (d *document) compose(c api.ManifestChange, old *document) error {
+	name, service, err := d.service(c.Service, false)
 	if err != nil {
 		return err
 	}
@@ -127,8 +135,7 @@ func (d *document) compose(c api.ManifestChange) error {
 			d.add(service, "environment", name)
 		}
 	case api.AddVolume:
-		d.add(service, "volumes", path.Base(c.Path)+":"+path.Clean(c.Path))
-		set(d.table(d.root, "volumes"), path.Base(c.Path), &yaml.Node{Kind: yaml.MappingNode})
+		return d.composeVolume(name, path.Clean(c.Path), old)
 	case api.SetPort:
 		d.add(service, "ports", strconv.Itoa(c.Port))
 	case api.SetImage:

@@ -180,10 +180,11 @@ func (s CLI) addVolumeCommand() *cobra.Command {
 	c := s.changeCommand(shell.Command{
 		Use: "add PATH", Short: "Add a volume", Args: shell.Between(1, 1),
 		Long: "Add a volume, so that the files that a service writes to PATH survive\n" +
-			"deployments and restarts.\n\n" +
+			"deployments and restarts. If another service already has a volume at PATH, the\n" +
+			"two share it, and its files are kept.\n\n" +
 			"If the service has already written uploads or databases to that directory, the\n" +
 			"deployment lists them and tells you how to move them into the volume.",
-		Example: "  slipway volumes add /data",
+		Example: "  slipway volumes add /app/uploads\n  slipway volumes add /app/uploads --service worker",
 	}, func(args []string) api.ManifestChange {
 		return api.ManifestChange{Kind: api.AddVolume, Service: api.ServiceName(service), Path: args[0]}
 	})
