@@ -77,7 +77,11 @@ func gitIn(ctx context.Context, s Terminal, dir string) func(args ...string) (st
 }
 
 // Explain makes an error about lines of the manifest name the places in the Compose files that it was written from.
+// If the manifest is in no file, the error names keys instead of lines, and says where to change them.
 func (m ManifestFile) Explain(err error) error {
+	if m.isInNoFile() && err != nil {
+		return explainHeld(m.Text, err)
+	}
 	if m.Compose == nil || err == nil {
 		return err
 	}

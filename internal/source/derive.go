@@ -61,6 +61,10 @@ func (r Request) lookOptions(ctx context.Context, s Terminal, held api.Held) det
 		o.Supplied = suppliedVariables(m)
 		o.HasDatabase = held.Settled && slices.ContainsFunc(m.Resources, isSQL)
 	}
+	o.WithoutFile = !r.WritesManifest
+	if held.Settled {
+		o.LiveResources = edit.ResourceTypes(held.Derived, held.Manifest)
+	}
 	isService := edit.Has(cmp.Or(held.Derived, held.Manifest), "services", detect.MongoName)
 	if held.Settled && (isService || edit.Has(held.Manifest, "resources", detect.MongoName)) {
 		o.MongoService = &isService

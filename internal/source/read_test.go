@@ -1,11 +1,14 @@
 package source
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
 
 	"slipway/api"
+	"slipway/internal/edit"
+	"slipway/manifest"
 )
 
 const (
@@ -129,4 +132,87 @@ func TestAPortIsNeverGuessedOrDropped(t *testing.T) {
 		m, _ = deployed(t, Request{Dir: dir, Known: told})
 		mentions(t, m.Text, want)
 	}
+}
+
+func TestAComposeFileForDevelopmentAddsNoDatabaseToALiveApp(t *testing.T) {
+	const withApp = onlyPostgres + "  app: {build: ., volumes: ['.:/app'], " +
+		"environment: {DATABASE_URL: 'postgres://postgres:postgres@db/app'}}\n"
+	drivers := func(names string) string {
+		return `{"scripts": {"start": "node a.js"}, "dependencies": {` + names + `}}`
+	}
+	for name, c := range map[string]struct {
+		first, later   tree
+		manifest, note string
+	}{
+		"a database": {later: tree{"compose.yaml": onlyPostgres}, manifest: "!postgres",
+			note: "slipway resources add postgres"},
+		"its address": {later: tree{"compose.yaml": withApp}, manifest: "!type: postgres"},
+		"instead of SQLite": {first: tree{"package.json": drivers(`"sqlite3": "5"`)},
+			later: tree{"compose.yaml": withApp}, manifest: "!type: postgres"},
+		"instead of another database": {first: tree{"package.json": drivers(`"pg": "8", "mysql2": "3"`)},
+			later: tree{"compose.yaml": "services: {db: {image: mysql}}"}, manifest: "type: postgres"},
+		"with a new driver": {later: tree{"compose.yaml": onlyPostgres + "  cache: {image: redis}\n",
+			"package.json": drivers(`"pg": "8"`)}, manifest: "15", note: "slipway resources add redis"},
+		"from the start": {first: tree{"compose.yaml": onlyPostgres}, manifest: "type: postgres", note: "!resources add"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := writeTree(t, writeTree(t, t.TempDir(), nodeApp("22")), c.first)
+			_, known := deployed(t, Request{Dir: dir})
+			m, _ := deployed(t, Request{Dir: writeTree(t, dir, c.later), Known: known})
+			mentions(t, m.Text, c.manifest)
+			mentions(t, strings.Join(m.BuildNotes(), "\n"), c.note)
+		})
+	}
+}
+
+func TestMessagesNameNoFileThatTheAppLacks(t *testing.T) {
+	dir := writeTree(t, t.TempDir(), tree{"Dockerfile": dockerfile + "VOLUME $DATA\n", "Procfile": "web: a\nworker: b\n"})
+	m, known := deployed(t, Request{Dir: dir})
+	mentions(t, strings.Join(m.BuildNotes(), "\n"), "slipway volumes add", "!slipway.yml")
+	saved, _ := deployed(t, Request{Dir: dir, Known: known, WritesManifest: true})
+	mentions(t, strings.Join(saved.BuildNotes(), "\n"), "under volumes in slipway.yml")
+
+	timer := m.Text + "timers:\n  cleanup: {schedule: '0 3 * * *', service: worker, command: c}\n"
+	_, known = deployed(t, Request{Dir: dir, Known: known, Changes: []api.ManifestChange{{Kind: api.SetText, Text: timer}}})
+	m, err := Read(t.Context(), &Silent{}, Request{Dir: writeTree(t, dir, tree{"Procfile": "web: a\njobs: b\n"}), Known: known})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, invalid := manifest.Load(m.Text, manifest.Options{})
+	fromRack := api.Errorf(api.CodeInvalid, "%s", invalid)
+	for _, err := range []error{m.Check(), m.Explain(fromRack)} {
+		mentions(t, fmt.Sprint(err), "timers.cleanup: ", "Settings in the console", "!slipway.yml", "!line ")
+	}
+}
+
+// TestTheLinesForAComposeFileShareAVolume merges the lines into the file, as Compose does with an override file.
+func TestTheLinesForAComposeFileShareAVolume(t *testing.T) {
+	for _, entry := range []string{"Media_Files:/up", "./uploads:/up", "/up"} {
+		dir := writeTree(t, t.TempDir(), tree{"Dockerfile": dockerfile, "compose.yaml": "volumes: {Media_Files: {}}\n" +
+			"services: {site: {build: ., volumes: ['" + entry + "']}, worker: {build: .}}"})
+		before, known := deployed(t, Request{Dir: dir})
+		lines, err := edit.ComposeLines(before.Text, []api.ServiceName{"site", "worker"},
+			api.ManifestChange{Kind: api.AddVolume, Service: "worker", Path: "/up"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		after, _ := deployed(t, Request{Dir: writeTree(t, dir, tree{"compose.override.yaml": lines}), Known: known,
+			Earlier: func() (Release, error) { return Release{Manifest: before.Text}, nil }})
+		data, now := volumesOf(t, before)[0].Name, volumesOf(t, after)
+		if len(now) != 2 || now[0] != now[1] || !now[0].Shared || cmp.Or(now[0].RenamedFrom, now[0].Name) != data {
+			t.Errorf("%s has its data in %s, and these lines give %+v:\n%s", entry, data, now, lines)
+		}
+	}
+}
+
+func volumesOf(t *testing.T, m ManifestFile) (all []api.Volume) {
+	t.Helper()
+	loaded, err := manifest.Load(m.Text, manifest.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, s := range loaded.Services {
+		all = append(all, s.Spec.Volumes...)
+	}
+	return all
 }

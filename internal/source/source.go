@@ -80,10 +80,10 @@ func (m ManifestFile) Check() error {
 	if err == nil {
 		err = loaded.CheckSlips()
 	}
-	if err != nil {
+	if err != nil && !m.isInNoFile() {
 		return fmt.Errorf("%s: %w", m.Name, m.Explain(err))
 	}
-	return nil
+	return m.Explain(err)
 }
 
 // buildSpecs returns the build sections of the manifest, and the error pages that are files. An error means that they

@@ -2,10 +2,13 @@ package steps
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
 	"slipway/api"
+	"slipway/api/pattern"
+	"slipway/raftstore/state"
 )
 
 // Portless reports whether no service of a release has a port.
@@ -32,10 +35,70 @@ func Strays(p *api.Process, strays []api.Stray) string {
 	return text + strings.Join(lost, "")
 }
 
+// HoldsManifest reports whether the rack holds the manifest of a release, so that its app has no file to edit.
+func HoldsManifest(v *state.View, id api.ReleaseID) bool {
+	r, ok := v.Release(id)
+	if !ok {
+		return false
+	}
+	if a, ok := v.App(r.App); ok && a.Held != nil && a.Held.Manifest == r.Manifest {
+		return true
+	}
+	b, ok := v.Build(r.Build)
+	return ok && (b.Held || b.Stored != nil)
+}
+
+// StrayAdvice says how to keep strays from now on; "" if the service has the volumes. held is what HoldsManifest says.
+func StrayAdvice(app api.AppName, spec *api.ServiceSpec, strays []api.Stray, held bool) string {
+	if !held {
+		return api.StrayAdvice(spec, strays)
+	}
+	var commands, moves []string
+	for _, s := range strays {
+		if _, _, kept := spec.VolumeAt(s.Path); kept {
+			continue
+		}
+		if s.Beside {
+			moves = append(moves, "Let the app open "+path.Join(api.StrayHome, path.Base(s.Path))+". ")
+		}
+		if _, _, kept := spec.VolumeAt(s.Home()); !kept {
+			commands = append(commands, fmt.Sprintf("slipway volumes add %s --service %s -a %s", word(s.Home()), spec.Name, app))
+		}
+	}
+	if len(commands) == 0 {
+		return ""
+	}
+	slices.Sort(commands)
+	return strings.Join(moves, "") + "To add a volume, run: " + strings.Join(slices.Compact(commands), "; ")
+}
+
+var plainPath = pattern.New(`^[\w/.-]+$`)
+
+// word quotes a path for a shell, if necessary.
+func word(dir string) string {
+	if plainPath.MatchString(dir) {
+		return dir
+	}
+	return "'" + strings.ReplaceAll(dir, "'", `'\''`) + "'"
+}
+
+// PortAdvice is api.Seen.PortAdvice with the form that makes the change, if the rack holds the manifest.
+func PortAdvice(seen *api.Seen, spec *api.ServiceSpec, held bool) (wrong, advice string) {
+	wrong, advice = seen.PortAdvice(spec)
+	switch {
+	case wrong == "" || !held:
+		return wrong, advice
+	case seen.NotHTTP:
+		return wrong, fmt.Sprintf("Edit the manifest under Settings in the console: publish the port under balancers "+
+			"instead, or write port: https:%d or grpc:%[1]d", spec.Port.Number)
+	}
+	return wrong, fmt.Sprintf("Choose Set port under Settings in the console, and enter %d", seen.Web)
+}
+
 // StrayWarning says that a process which has ended had strays, and what to do. spec is its service as it is now.
-func StrayWarning(p *api.Process, strays []api.Stray, spec *api.ServiceSpec) string {
+func StrayWarning(p *api.Process, strays []api.Stray, spec *api.ServiceSpec, held bool) string {
 	parts := []string{string(p.Service) + ": " + Strays(p, strays)}
-	if advice := api.StrayAdvice(spec, strays); advice != "" {
+	if advice := StrayAdvice(p.App, spec, strays, held); advice != "" {
 		parts = append(parts, advice)
 	}
 	if slices.ContainsFunc(strays, func(s api.Stray) bool { return s.Lost == "" }) {

@@ -50,7 +50,8 @@ func (s *search) strays(a *api.App, spec *api.ServiceSpec, copies []*api.Process
 	if all == nil {
 		return
 	}
-	if t.Advice = api.StrayAdvice(spec, all); t.Advice != "" && t.Next != nil { // until then, they are refused
+	t.Advice = steps.StrayAdvice(a.Name, spec, all, steps.HoldsManifest(s.v, a.Release))
+	if t.Advice != "" && t.Next != nil { // until then, they are refused
 		t.Advice, t.Next = t.Advice+". Then run: "+strings.Join(t.Next, "; "), nil
 	}
 	s.add(t)
@@ -76,7 +77,7 @@ func (s *search) noticed(k api.ServiceKey) (copies []*api.Process) {
 // port finds a service whose URL leads to a port that does not speak HTTP.
 func (s *search) port(a *api.App, spec *api.ServiceSpec, copies []*api.Process) {
 	for _, p := range copies {
-		wrong, advice := s.v.Seen(p).PortAdvice(spec)
+		wrong, advice := steps.PortAdvice(s.v.Seen(p), spec, steps.HoldsManifest(s.v, a.Release))
 		if wrong != "" && p.Ready && s.v.SameProcesses(p.Release, a.Release, p.Service) {
 			s.add(api.Trouble{Kind: api.TroublePort, App: a.Name, Object: string(spec.Name), State: "wrong", Since: p.Created,
 				Summary: fmt.Sprintf("the URL for %s points to the wrong port", spec.Name), Urgent: true,

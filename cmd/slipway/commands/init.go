@@ -143,6 +143,7 @@ func noManifest(root *os.Root) error {
 // initFromHeld writes the manifest that a deployment would use, which has all the user's changes. done is false for an
 // app that was never live, and whose source could not be deployed as it is.
 func (s CLI) initFromHeld(ctx context.Context, root *os.Root, r source.Request) (done bool, err error) {
+	r.WritesManifest = true
 	m, err := source.Derive(ctx, s.Shell, r)
 	if held := r.Known.Held; api.ReasonOf(err) == api.ReasonNoPort && held.Settled {
 		m, err = source.ManifestFile{Text: held.Manifest, Held: held}, nil

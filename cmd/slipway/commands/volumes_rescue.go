@@ -97,8 +97,8 @@ func (r *volumeRestore) toRescue(
 		switch {
 		case s.Lost != "" || r.path != "" && path.Clean(r.path) != s.Path:
 		case !inVolume(one.To):
-			return nil, api.Errorf(api.CodeConflict, "%s has no volume at %s, so nothing was moved; add one and deploy, or "+
-				"move the others with --path", service, s.Home())
+			return nil, api.Errorf(api.CodeConflict, "%s has no volume at %s, so nothing was moved; add one with slipway "+
+				"volumes add %[2]s --service %[1]s, or move the others with --path", service, s.Home())
 		default:
 			all = append(all, one)
 		}

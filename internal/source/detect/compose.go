@@ -215,6 +215,9 @@ func (l *detector) readCompose() {
 	var rest []string
 	for _, s := range doc.all("services") {
 		if r := imageResource(s.peek("image")); r.Type != "" {
+			if slices.Contains(l.ignored, family(r.Type)) {
+				continue
+			}
 			r.Name = s.key
 			c.resources = append(c.resources, r)
 			if slices.ContainsFunc(s.all("volumes"), func(v *setting) bool { return strings.Contains(v.peek(), "initdb.d") }) {
@@ -230,6 +233,9 @@ func (l *detector) readCompose() {
 			name, value, _ = strings.Cut(v.scalar, "=")
 		}
 		c.env[name] = compiled(`\$\{\w+(?::?-([^}]*))?\}`).ReplaceAllString(value, "$1")
+		if slices.Contains(l.ignored, family(find(`^(?:jdbc:)?([\w+]+)(?::|$)`, c.env[name]))) {
+			delete(c.env, name)
+		}
 	}
 	l.readUsage(cmp.Or(app, publishedApp(doc)), c.file)
 	c.command, c.mounts = app.command("command"), l.mountsSource(app)

@@ -221,7 +221,7 @@ func (l *detector) ownPort(s stack) {
 			l.listen(port, from)
 			return
 		}
-		l.PortCheck = d.file + " has no EXPOSE: set the port of web in slipway.yml, if it answers requests"
+		l.PortCheck = d.file + l.forManifest(" has no EXPOSE: set the port of web in slipway.yml, if it answers requests")
 		l.check("%s", l.PortCheck)
 	}
 }

@@ -106,6 +106,13 @@ type Options struct {
 	Supplied []string
 	// HasDatabase means that the app is live with an SQL database, which therefore does not start empty.
 	HasDatabase bool
+	// LiveResources are the types of a live app's resources, by name; nil for an app that was never live.
+	LiveResources map[string]string
+	// WithoutFile means that the rack holds the manifest, so the checks must not refer to slipway.yml.
+	WithoutFile bool
+
+	// ignored are the families of the databases that the Compose file must not suggest.
+	ignored []string
 }
 
 // detector examines the files of one app.
@@ -182,6 +189,14 @@ func newDetector(files fs.FS, o Options) *detector {
 
 // Look proposes files for the app in a directory, or for the only one below it.
 func Look(files fs.FS, o Options) (*Proposal, error) {
+	p, err := look(files, o)
+	if err != nil || o.LiveResources == nil {
+		return p, err
+	}
+	return withoutNewFromCompose(files, o, p), nil
+}
+
+func look(files fs.FS, o Options) (*Proposal, error) {
 	l := newDetector(files, o)
 	p, err := l.propose()
 	if err != nil && l.Build.Dockerfile == Beside { // then the app's own is the best there is
@@ -425,9 +440,29 @@ func (l *detector) decide(what, from string) {
 }
 
 func (l *detector) check(format string, args ...any) {
-	if text := fmt.Sprintf(format, args...); !slices.Contains(l.Checks, text) {
+	if text := fmt.Sprintf(l.forManifest(format), args...); !slices.Contains(l.Checks, text) {
 		l.Checks = append(l.Checks, text)
 	}
+}
+
+// withoutFile rewrites advice for an app whose manifest the rack holds.
+var withoutFile = strings.NewReplacer(
+	"under volumes in slipway.yml", "with slipway volumes add",
+	"set one in slipway.yml", "set one with slipway deploy --port PORT",
+	"set the port of web in slipway.yml", "set the port of web with slipway deploy --port PORT",
+	"run slipway init again without slipway.yml", "deploy again",
+	"run slipway init again", "deploy again",
+	"the line for slipway.yml", "the command",
+	"slipway.yml has", "the manifest has",
+	"slipway.yml", "the manifest (under Settings in the console)",
+)
+
+// forManifest returns advice that is written for slipway.yml in the form that fits the app.
+func (l *detector) forManifest(advice string) string {
+	if l.WithoutFile {
+		return withoutFile.Replace(advice)
+	}
+	return advice
 }
 
 // listen sets the port of web.

@@ -117,7 +117,7 @@ func (p *pass) noteSeen(s *api.ServiceReceipt, d *api.Deployment, spec *api.Serv
 				s.NotHTTP = spec.Port.Number
 			}
 		} else if len(seen.Strays) > 0 && !q.DrainSince.Before(d.Created) {
-			s.Warnings = append(s.Warnings, steps.StrayWarning(q, seen.Strays, spec))
+			s.Warnings = append(s.Warnings, steps.StrayWarning(q, seen.Strays, spec, steps.HoldsManifest(p.v, d.Release)))
 		}
 	}
 }
@@ -125,7 +125,7 @@ func (p *pass) noteSeen(s *api.ServiceReceipt, d *api.Deployment, spec *api.Serv
 // portWarning says what is wrong with the port of a copy; "" for nothing. One that is not in the manifest is worth
 // telling once, if the app has no URL at all.
 func (p *pass) portWarning(d *api.Deployment, spec *api.ServiceSpec, seen *api.Seen) string {
-	if wrong, advice := seen.PortAdvice(spec); wrong != "" {
+	if wrong, advice := steps.PortAdvice(seen, spec, steps.HoldsManifest(p.v, d.Release)); wrong != "" {
 		return wrong + ". " + advice
 	}
 	r, _ := p.v.Release(d.Release) // it has the spec
