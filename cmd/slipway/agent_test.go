@@ -47,6 +47,8 @@ type fakeAgent struct {
 	codes sync.Map          // api.ProcessID → exit code of a one-off
 	holds atomic.Bool
 	away  atomic.Bool // no stream can be opened
+	// hooksFail makes before-promote hooks exit with 1.
+	hooksFail atomic.Bool
 	// How many commands hang, and how many logs are followed.
 	hung, readers atomic.Int32
 }
@@ -164,6 +166,9 @@ func (a *fakeAgent) next(v *state.View, p *api.Process) (api.ProcessStatus, bool
 		}
 		return o, true
 	}
+	if p.Ready && p.Run != nil && p.Run.Hook == api.HookBefore {
+		return a.hook(o), true
+	}
 	if o.State == api.StateRunning {
 		return o, false
 	}
@@ -186,6 +191,16 @@ func (a *fakeAgent) next(v *state.View, p *api.Process) (api.ProcessStatus, bool
 	}
 	o.State, o.Health, o.Healthy = api.StateRunning, api.HealthHealthy, now
 	return o, true
+}
+
+// hook ends a before-promote hook.
+func (a *fakeAgent) hook(o api.ProcessStatus) api.ProcessStatus {
+	o.State, o.Finished = api.StateExited, time.Now()
+	if a.hooksFail.Load() {
+		o.ExitCode, o.Message = 1, "exited with code 1"
+		o.Lines = api.TextsOf([]string{"migrating", `error: column "title" already exists`})
+	}
+	return o
 }
 
 // argument reports whether a build was given an argument.

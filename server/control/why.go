@@ -173,19 +173,7 @@ func (w *whyBuilder) process(p *api.Process, depth int) {
 	if o.Probe != nil {
 		w.add(o.Probe.At, id, "%s", troubles.CauseOfProbe(o.Probe))
 	}
-	switch {
-	case !p.ReadyAt.IsZero():
-		w.add(p.ReadyAt, id, "became ready: it is healthy and registered with every router")
-	case p.Live() && o.State == api.StateRunning && o.Health == api.HealthHealthy:
-		w.add(o.Healthy, id, "is healthy, and is waiting to be registered with the routers")
-	case p.Live() && p.Node == "":
-		w.add(p.Created, id, "has no node yet%s", w.waiting(p))
-	case p.Live() && o.Message != "":
-		w.add(time.Time{}, id, "is %s: %s", processStatus(p), o.Message)
-	}
-	if !o.Started.IsZero() {
-		w.add(o.Started, id, "started on node %s", w.node(p.Node))
-	}
+	w.start(p)
 	if depth == 0 {
 		w.addPlacement(p)
 	}
@@ -202,6 +190,25 @@ func (w *whyBuilder) process(p *api.Process, depth int) {
 	}
 	if b, ok := w.view.Build(p.Build); ok {
 		w.build(b)
+	}
+}
+
+// start explains how far a process got. Routers and health checks have nothing to do with hooks and one-off commands.
+func (w *whyBuilder) start(p *api.Process) {
+	o, id := &p.Observed, string(p.ID)
+	serves := p.Kind == api.KindService || p.Kind == api.KindStandby
+	switch {
+	case serves && !p.ReadyAt.IsZero():
+		w.add(p.ReadyAt, id, "became ready: it is healthy and registered with every router")
+	case serves && p.Live() && o.State == api.StateRunning && o.Health == api.HealthHealthy:
+		w.add(o.Healthy, id, "is healthy, and is waiting to be registered with the routers")
+	case p.Live() && p.Node == "":
+		w.add(p.Created, id, "has no node yet%s", w.waiting(p))
+	case p.Live() && o.Message != "":
+		w.add(time.Time{}, id, "is %s: %s", processStatus(p), o.Message)
+	}
+	if !o.Started.IsZero() {
+		w.add(o.Started, id, "started on node %s", w.node(p.Node))
 	}
 }
 
@@ -269,9 +276,16 @@ func (w *whyBuilder) deployment(d *api.Deployment) {
 	}
 	w.addNotes(d.Release)
 	if f := d.Failure; f != nil {
-		w.add(time.Time{}, string(f.Service), "%s", f.Reason)
-		if p, ok := w.view.Process(f.Process); ok {
-			w.process(p, whyDepth)
+		if f.Reason != d.Cause {
+			w.add(time.Time{}, string(f.Service), "%s", f.Reason)
+		}
+		if p, ok := w.view.Process(f.Process); ok { // the failure itself says how the process ended
+			w.nodeFaults(p)
+			w.succession(p)
+			w.start(p)
+			if r, ok := w.view.Release(d.Release); ok {
+				w.origin(r)
+			}
 			return
 		}
 	}

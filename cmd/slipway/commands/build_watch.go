@@ -34,7 +34,7 @@ func (s CLI) followBuild(
 	}
 	if err == nil && (!s.brief() || !b.Promote) {
 		s.Say("Build:   %s", b.ID)
-		s.Say("Release: %s", b.Release)
+		s.Say("Release: %s", s.nameRelease(ctx, rack, app, b.Release))
 	}
 	return b, err
 }

@@ -102,18 +102,6 @@ func (s CLI) printDeploymentPlan(plan *api.DeploymentPlan) error {
 	return err
 }
 
-// sayFollowedTags names the services whose image changes although the manifest does not show it. plan may be nil.
-func (s CLI) sayFollowedTags(plan *api.DeploymentPlan) {
-	if plan == nil {
-		return
-	}
-	for _, service := range plan.Services {
-		if service.ImageChange == api.ImageFollowed {
-			s.Say("%s gets a new image, because the tag %s has moved.", service.Service, shell.OneLine(service.Image))
-		}
-	}
-}
-
 // warnOfLosses reports what a deployment takes away without anybody's consent, and a backup that has failed.
 func (s CLI) warnOfLosses(d *api.Deployment) {
 	if d.Plan.Destructive() && !d.Plan.Confirmed {

@@ -19,7 +19,8 @@ type progress struct {
 	w        io.Writer
 	term     *os.File // nil if not a terminal
 	coloured bool
-	drawn    int // lines to overwrite
+	brief    bool // only what changes is shown
+	drawn    int  // lines to overwrite
 	printed  map[string]string
 	// explained has the failing checks that were printed. Each copy of a service would repeat them in each state.
 	explained map[string]bool
@@ -29,7 +30,7 @@ type progress struct {
 
 func (s CLI) newProgress() *progress {
 	w := s.Progress()
-	return &progress{w: w, term: s.Screen(w), coloured: s.Coloured(w), printed: map[string]string{},
+	return &progress{w: w, term: s.Screen(w), coloured: s.Coloured(w), brief: s.brief(), printed: map[string]string{},
 		explained: map[string]bool{}}
 }
 
@@ -41,6 +42,9 @@ func (b *progress) show(u api.DeploymentUpdate) {
 		fmt.Fprintln(b.w, rehearsalText(r))
 	}
 	lines := progressLines(u)
+	if b.brief {
+		lines = condense(lines)
+	}
 	if b.term != nil {
 		size := shell.TerminalSize(b.term)
 		b.redraw(append(lines, leavingLines(u)...), int(size.Cols), int(size.Rows))
@@ -49,6 +53,26 @@ func (b *progress) show(u api.DeploymentUpdate) {
 	for _, l := range lines {
 		b.print(l)
 	}
+}
+
+// condense leaves out the copies that keep running, and puts a service's other ready copies on one line.
+func condense(lines []progressLine) (short []progressLine) {
+	first, copies := map[string]int{}, map[string]int{}
+	for _, l := range lines {
+		switch {
+		case l.kept:
+		case !l.ready:
+			short = append(short, l)
+		case copies[l.service] == 0:
+			first[l.service], copies[l.service] = len(short), 1
+			short = append(short, l)
+		default:
+			copies[l.service]++
+			all := &short[first[l.service]]
+			all.key, all.node = fmt.Sprintf("(%d copies)", copies[l.service]), ""
+		}
+	}
+	return short
 }
 
 // ownAddress matches the address of a process in a message.
@@ -153,6 +177,7 @@ type progressLine struct {
 	state, detail string
 	colour        shell.Colour // of the state
 	rank          int
+	ready, kept   bool // the process is ready; it was also there before the deployment
 }
 
 // head names the process of a line.
@@ -243,6 +268,7 @@ func processLine(p api.ProcessInfo) progressLine {
 	switch {
 	case p.Ready:
 		l.colour, l.rank = shell.Green, 1
+		l.ready, l.kept = true, p.KeptFrom != ""
 	case p.Status == "complete":
 		l.colour = shell.Green
 	case shell.StatusColour(p.Status) == shell.Red:

@@ -192,7 +192,7 @@ func (s CLI) changeEnv(ctx context.Context, what string, change client.EnvChange
 	if err != nil {
 		return err
 	}
-	s.Say("Release: %s", r.ID)
+	s.Say("Release: %s", s.nameRelease(ctx, rack, app, r.ID))
 	if f.promote {
 		return s.deployEnv(ctx, rack, app, r.ID, f)
 	}

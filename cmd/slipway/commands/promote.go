@@ -90,7 +90,7 @@ func (s CLI) promote(ctx context.Context, rack *client.Client, app api.AppName, 
 		promote = rack.PromoteRehearsed
 	}
 	var d api.Deployment
-	err := s.Step("Promoting "+what, func() (_ string, err error) {
+	err := s.detail("Promoting "+what, func() (_ string, err error) {
 		err = s.withConsent(ctx, func(ctx context.Context) (err error) {
 			d, err = promote(ctx, app, release)
 			return err
@@ -106,7 +106,7 @@ func (s CLI) promote(ctx context.Context, rack *client.Client, app api.AppName, 
 // promoteFrom deploys the images of another app; "" is the one that the pipeline names.
 func (s CLI) promoteFrom(ctx context.Context, rack *client.Client, app, from api.AppName, p PromoteFlags) error {
 	var made api.Proposal
-	err := s.Step("Proposing the promotion to "+string(app), func() (_ string, err error) {
+	err := s.detail("Proposing the promotion to "+string(app), func() (_ string, err error) {
 		err = s.withConsent(ctx, func(ctx context.Context) (err error) {
 			made, err = rack.PromoteFrom(ctx, app, from, p.rehearse)
 			return err
@@ -120,11 +120,14 @@ func (s CLI) promoteFrom(ctx context.Context, rack *client.Client, app, from api
 	return s.followProposal(ctx, rack, app, made.ID, p)
 }
 
-// afterPromotion prints the notes of the release and the variables that change, and then follows the deployment or only
-// prints its ID.
+// afterPromotion prints the plan, the notes of the release and the variables that change. Then it follows the
+// deployment, or says how to.
 func (s CLI) afterPromotion(
 	ctx context.Context, rack *client.Client, app api.AppName, d api.Deployment, p PromoteFlags,
 ) error {
+	if !p.Continue { // the canary's plan was printed when its deployment began
+		s.sayPlan(d.Plan, s.nameRelease(ctx, rack, app, d.Release))
+	}
 	if !p.notesPrinted {
 		var r api.ReleaseInfo
 		err := s.Retry(ctx, true, func(func()) (err error) {
@@ -139,9 +142,12 @@ func (s CLI) afterPromotion(
 		}
 	}
 	s.sayVariables(ctx, rack, &d, p.back)
-	s.sayFollowedTags(d.Plan)
 	if p.Wait {
-		return s.WatchDeployment(ctx, rack, app, string(d.ID), p.id)
+		last, err := s.showProgress(ctx, rack, app, string(d.ID), false)
+		if err != nil {
+			return err
+		}
+		return s.reportDeployment(ctx, rack, last, p.id)
 	}
 	s.warnOfLosses(&d)
 	if p.id {

@@ -23,7 +23,7 @@ func (s CLI) continueCanary(
 	err := s.Step("Moving the next share of the clients", func() (string, error) {
 		var err error
 		d, err = rack.ContinueDeployment(ctx, app)
-		return string(d.ID), err
+		return s.forScripts(string(d.ID)), err
 	})
 	if err != nil {
 		return err

@@ -70,14 +70,14 @@ func (s CLI) rollback(ctx context.Context, release string, codeOnly bool, p Prom
 			d, err = back(ctx, app, release)
 			return err
 		})
-		return string(d.Release), err
+		return s.forScripts(string(d.Release)), err
 	})
 	if err != nil {
 		return err
 	}
 	if waiting.From != "" && len(waiting.Env) > 0 {
-		s.Say("Release %s has variables that were not live, and later deployments do not get them: %s", waiting.To,
-			changedNames(waiting.Env))
+		s.Say("Release %s has variables that were not live, and later deployments do not get them: %s",
+			s.nameRelease(ctx, rack, app, waiting.To), changedNames(waiting.Env))
 	}
 	p.back = true
 	return s.afterPromotion(ctx, rack, app, d, p)
@@ -120,7 +120,8 @@ func (s CLI) sayVariables(ctx context.Context, rack *client.Client, d *api.Deplo
 	}
 	s.Say("Variables that differ from the active release: %s", changedNames(diff.Env))
 	if back {
-		s.Say("To keep them as they were: slipway releases create-from --env-from %s --promote -a %s", d.Previous, d.App)
+		s.Say("To keep them as they were: slipway releases create-from --env-from %s --promote -a %s",
+			s.nameRelease(ctx, rack, d.App, d.Previous), d.App)
 	}
 }
 
