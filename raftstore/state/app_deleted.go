@@ -32,6 +32,8 @@ type DeletedApp struct {
 	Channels []Channel `json:"channels,omitzero" since:"12"`
 	// Volumes are the records of its volumes, if it was deleted in FormatVolumes or later.
 	Volumes []*api.VolumeRecord `json:"volumes,omitempty"`
+	// Deployments are the ended deployments of its Releases.
+	Deployments []api.Deployment `json:"deployments,omitzero" since:"15"`
 }
 
 // Directories returns where the data of the app are.
@@ -244,6 +246,7 @@ func (c *change) keepDeletedApp(a *api.App, volumes []*api.VolumeRecord) {
 		d.Domains = append(d.Domains, *added)
 	}
 	d.Channels = c.channelsToKeep(a.Name)
+	d.Deployments = c.deploymentsToKeep(&d)
 	if c.Format() < FormatVolumes {
 		c.keepVolumeProcesses(&d)
 	}
@@ -253,6 +256,20 @@ func (c *change) keepDeletedApp(a *api.App, volumes []*api.VolumeRecord) {
 		}
 	}
 	c.saveDeletedApp(d)
+}
+
+// deploymentsToKeep returns the history of a deleted app, which tells a rollback what was live before.
+func (c *change) deploymentsToKeep(d *DeletedApp) (kept []api.Deployment) {
+	if c.Format() < FormatV06 {
+		return nil
+	}
+	for past := range c.Deployments(d.App.Name) {
+		hasRelease := slices.ContainsFunc(d.Releases, func(r api.Release) bool { return r.ID == past.Release })
+		if hasRelease && past.Status.Ended() {
+			kept = append(kept, *past)
+		}
+	}
+	return kept
 }
 
 // keepVolumeProcesses keeps what tells where the volumes of a deleted app are, while they have no records.
@@ -328,13 +345,16 @@ func (c *change) checkUndelete(d *DeletedApp) *api.Error {
 	return c.checkIsolation(closes)
 }
 
-// undeleteReleases brings back the releases, builds and services of a deleted app.
+// undeleteReleases brings back the releases, builds, deployments and services of a deleted app.
 func (c *change) undeleteReleases(d *DeletedApp) {
 	for _, r := range d.Releases {
 		c.saveRelease(r)
 	}
 	for _, b := range d.Builds {
 		c.saveBuild(b)
+	}
+	for _, past := range d.Deployments {
+		c.saveDeployment(past)
 	}
 	for _, s := range d.Services {
 		if spec, ok := c.Spec(d.App.Release, s.Key.Service); ok && len(spec.DependsOn) > 0 {
