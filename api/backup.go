@@ -107,3 +107,15 @@ const RoleKey = "role"
 
 // URL returns the URL of the bucket.
 func (s *BackupStore) URL() string { return s.Endpoint + "/" + s.Bucket }
+
+// DefaultBackup returns the backup of a database that a restore takes if none is named, or nil. all is sorted newest
+// first. The backup must have passed its test restore. Those that restores have made do not count, because they have
+// the data that somebody wanted to replace.
+func DefaultBackup(all []Backup, database ServiceName) *Backup {
+	for i, b := range all {
+		if b.Resource.Service() == database && b.Status == BackupProved && b.Before == "" {
+			return &all[i]
+		}
+	}
+	return nil
+}

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
 
 	"slipway/api"
@@ -84,13 +85,15 @@ func (v *View) wayBack(r *api.VolumeRecord) (command, backup string) {
 // lastBackup returns the newest backup that can be restored, a proved one if there is any; nil for none. usual means
 // that a restore takes it if no backup is named.
 func (v *View) lastBackup(k api.ServiceKey) (last *api.Backup, usual bool) {
+	var kept []api.Backup
 	for _, b := range v.Backups(k.App, k.Service) {
-		if b.Status == api.BackupProved && b.Before == "" {
-			return b, true
-		}
-		if last == nil && b.Status.Kept() {
-			last = b
+		if b.Status.Kept() {
+			kept = append(kept, *b)
 		}
 	}
-	return last, false
+	if len(kept) == 0 {
+		return nil, false
+	}
+	last = api.DefaultBackup(kept, k.Service)
+	return cmp.Or(last, &kept[0]), last != nil
 }
