@@ -107,7 +107,12 @@ func (c *Client) checkRehearses(ctx context.Context) error {
 		u.Format, rehearsalFormat)
 }
 
-// Rollback creates a release with the build and environment of an old one, and starts its deployment.
+// PreviousRelease names, for Release and Rollback, the last release that was live and differs from the active one in
+// its build or its variables. Racks before version 0.6 do not know the name.
+const PreviousRelease = "previous"
+
+// Rollback creates a release with the build and environment of an old one, and starts its deployment. If release is "",
+// the rack chooses PreviousRelease.
 func (c *Client) Rollback(ctx context.Context, app api.AppName, release string) (api.Deployment, error) {
 	return one[api.Deployment](c.rpc.Rollback(ctx,
 		&pb.ObjectRequest{App: string(app), Id: release, RequestId: requestID()}))

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 
 	"slipway/api"
@@ -24,13 +25,24 @@ func (s *Server) ListReleases(ctx context.Context, r *pb.AppRequest) ([]api.Rele
 	return list, nil
 }
 
-// GetRelease describes one release; "" is the newest.
+// previousRelease is what a caller names for the release that a rollback returns to by default.
+const previousRelease = "previous"
+
+// findRelease is releases.Find, and also knows previousRelease.
+func (s *Server) findRelease(v *state.View, a *api.App, ref string) (*api.Release, error) {
+	if ref == previousRelease {
+		return s.releases.Previous(v, a)
+	}
+	return releases.Find(v, a, ref)
+}
+
+// GetRelease describes one release; "" is the newest, and "previous" is the one that Rollback would choose.
 func (s *Server) GetRelease(ctx context.Context, r *pb.ObjectRequest) (*api.ReleaseInfo, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
 		return nil, err
 	}
-	release, err := releases.Find(v, a, r.GetId())
+	release, err := s.findRelease(v, a, r.GetId())
 	if err != nil {
 		return nil, err
 	}
@@ -214,26 +226,29 @@ func (s *Server) DiffReleases(ctx context.Context, r *pb.DiffReleasesRequest) (*
 }
 
 // Rollback creates a new release with the build of an old one, and deploys it. It gets the environment of the old one
-// too, unless the request is for the code alone.
+// too, unless the request is for the code alone. Without an ID, it returns to the last release that was live and has
+// another build or other variables than the active one.
 func (s *Server) Rollback(ctx context.Context, r *pb.ObjectRequest) (*api.Deployment, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
 		return nil, err
 	}
-	if r.GetId() == "" {
-		return nil, api.Errorf(api.CodeInvalid, "no release is named; list them with: slipway releases -a %s",
-			a.Name)
+	req := s.request(ctx, r.GetRequestId())
+	id := req.ids.Release()
+	for d := range v.Deployments(a.Name) {
+		if d.Release == id { // the call is a retry, and the previous release may be another one by now
+			return d, nil
+		}
 	}
-	old, err := releases.Find(v, a, r.GetId())
+	old, err := s.findRelease(v, a, cmp.Or(r.GetId(), previousRelease))
 	if err != nil {
 		return nil, err
 	}
 	if err := releases.CheckPlaces(v, old, ""); err != nil {
 		return nil, err
 	}
-	req := s.request(ctx, r.GetRequestId())
 	back := api.ProposedChange{Kind: api.ProposeRollback, Release: old.ID, CodeOnly: r.GetCodeOnly()}
-	release, err := s.releases.RolledBack(v, a, old, back.CodeOnly, req.ids.Release(), req.actor)
+	release, err := s.releases.RolledBack(v, a, old, back.CodeOnly, id, req.actor)
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,33 @@ import (
 	"slipway/raftstore/state"
 )
 
+// Previous returns the release that a rollback returns to if none is named: the last one that was live, and has other
+// code or other variables than the active one.
+func (mk *Maker) Previous(v *state.View, a *api.App) (*api.Release, error) {
+	active, ok := v.Release(a.Release)
+	if !ok {
+		active = &api.Release{App: a.Name}
+	}
+	now, err := mk.Values(active)
+	if err != nil {
+		return nil, err
+	}
+	for d := range v.Deployments(a.Name) {
+		r, ok := v.Release(d.Release)
+		if !ok || r.Stopped || d.Status != api.DeploySucceeded {
+			continue
+		}
+		then, err := mk.Values(r)
+		if err != nil {
+			return nil, err
+		}
+		if r.Build != active.Build || !maps.Equal(then, now) {
+			return r, nil
+		}
+	}
+	return nil, api.Errorf(api.CodeConflict, "app %s had no other release live; see: slipway releases -a %[1]s", a.Name)
+}
+
 // RolledBack returns the release that a rollback to an old one creates.
 func (mk *Maker) RolledBack(
 	v *state.View, a *api.App, old *api.Release, codeOnly bool, id api.ReleaseID, author string,

@@ -43,7 +43,13 @@ func (s CLI) rollbackCommand() *cobra.Command {
 // fails.
 func (s CLI) rollbackReleaseCommand() *cobra.Command {
 	c := s.rollbackCommand()
-	c.Use, c.Args, c.Example = "rollback RELEASE", shell.Between(1, 1), "  slipway releases rollback v3"
+	c.Use, c.Example = "rollback RELEASE", "  slipway releases rollback v3"
+	c.Args = func(c *cobra.Command, args []string) error {
+		if len(args) == 1 && args[0] == "" {
+			return shell.Usage("the release is empty; list the releases with: slipway releases")
+		}
+		return shell.Between(1, 1)(c, args)
+	}
 	c.Long = "Roll the app back to RELEASE. The command creates a new release with that\n" +
 		"release's build and environment variables, and deploys it."
 	return shell.SameAs("rollback", c)
@@ -55,7 +61,7 @@ func (s CLI) rollback(ctx context.Context, release string, codeOnly bool, p Prom
 		return err
 	}
 	if release == "" {
-		if release, err = liveBefore(ctx, rack, app); err != nil {
+		if release, err = previousRelease(ctx, rack, app); err != nil {
 			return err
 		}
 	}
@@ -83,7 +89,16 @@ func (s CLI) rollback(ctx context.Context, release string, codeOnly bool, p Prom
 	return s.afterPromotion(ctx, rack, app, d, p)
 }
 
-// liveBefore returns the last release that was live, and has other code or other variables than the active one.
+// previousRelease asks the rack where a rollback would go, so that the command can name the release before it begins.
+func previousRelease(ctx context.Context, rack *client.Client, app api.AppName) (string, error) {
+	r, err := rack.Release(ctx, app, client.PreviousRelease)
+	if api.CodeOf(err) == api.CodeNotFound {
+		return liveBefore(ctx, rack, app)
+	}
+	return fmt.Sprintf("v%d", r.Number), err
+}
+
+// liveBefore works out the previous release for a rack before version 0.6.
 func liveBefore(ctx context.Context, rack *client.Client, app api.AppName) (string, error) {
 	deployments, err := rack.Deployments(ctx, app)
 	if err != nil {
