@@ -13,7 +13,8 @@ import (
 	"slipway/server/releases"
 )
 
-// newestParent is the parent that a caller names to start from the newest release, whichever is active.
+// newestParent is the parent that a caller names to start from the newest release, whichever is active. If the build of
+// that release has failed to deploy, the change gets the deployed build, as it does without a parent.
 const newestParent = "newest"
 
 // newestBuildParent is like newestParent, but passes over the builds of tests. The Convox API uses it.
@@ -38,6 +39,9 @@ func (s *Server) planEnv(v *state.View, a *api.App, base *api.Release, r *pb.Set
 	build, env, origin := base, base, ""
 	switch r.GetParent() {
 	case newestParent:
+		if any && failedToDeploy(v, base) {
+			build = deployed
+		}
 	case newestBuildParent:
 		build = newestToDeploy(v, base, deployed)
 	case "":
@@ -74,6 +78,16 @@ func (s *Server) planEnv(v *state.View, a *api.App, base *api.Release, r *pb.Set
 		}
 	}
 	return next, next.release.SetBuild(v, a, r.GetBuild())
+}
+
+// failedToDeploy reports whether the last deployment of a release's build has failed.
+func failedToDeploy(v *state.View, r *api.Release) bool {
+	for d := range v.Deployments(r.App) {
+		if tried, ok := v.Release(d.Release); ok && tried.Build == r.Build {
+			return d.Status == api.DeployFailed
+		}
+	}
+	return false
 }
 
 // newestToDeploy returns the newest release up to base whose build is meant to be deployed, or base if there is none.

@@ -202,13 +202,28 @@ func (s CLI) changeEnv(ctx context.Context, what string, change client.EnvChange
 	return s.Print(r, func() error {
 		details, _ := rack.Release(ctx, app, string(r.ID)) // the deployment has the warnings too
 		s.warnOfVariables(details, change.Set)
-		next := "promote"
-		if r.Build == "" || len(details.Rebuild) > 0 || details.FailedCommit != nil {
-			next = deployCommandOf(ctx, rack, app)
-		}
-		fmt.Fprintf(s.Err, "Deploy it with: slipway %s -a %s\n", next, app)
+		s.adviseDeployment(ctx, rack, app, r, details)
 		return nil
 	})
+}
+
+// adviseDeployment prints the command that deploys a release with changed variables. A bare `slipway promote` would
+// deploy the newest release, which is another one if a newer build has failed to deploy.
+func (s CLI) adviseDeployment(ctx context.Context, rack *client.Client, app api.AppName, r, details api.ReleaseInfo) {
+	newest, err := rack.Release(ctx, app, "")
+	behind := err == nil && newest.Number > r.Number && newest.Build != r.Build
+	next := "promote"
+	switch {
+	case behind:
+		next = fmt.Sprintf("promote v%d", r.Number)
+	case r.Build == "" || len(details.Rebuild) > 0 || details.FailedCommit != nil:
+		next = deployCommandOf(ctx, rack, app)
+	}
+	fmt.Fprintf(s.Err, "Deploy it with: slipway %s -a %s\n", next, app)
+	if behind {
+		fmt.Fprintf(s.Err, "A newer build is not live. To try that one with your change instead: slipway promote v%d -a %s\n",
+			newest.Number, app)
+	}
 }
 
 // deployCommandOf returns the command that builds and deploys an app's source.
