@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"strings"
 
 	"slipway/api"
@@ -23,6 +24,14 @@ func sourcesInUse(v *state.View) map[string]bool {
 		if r, ok := v.Release(a.Release); ok && a.Held != nil { // a change of its manifest builds that again
 			if b, ok := v.Build(r.Build); ok {
 				keep[b.Source] = true
+			}
+		}
+	}
+	for d := range v.DeletedApps() { // it may be restored, and then needs the same
+		for _, r := range d.Releases {
+			i := slices.IndexFunc(d.Builds, func(b api.Build) bool { return b.ID == r.Build })
+			if r.ID == d.App.Release && d.App.Held != nil && i >= 0 {
+				keep[d.Builds[i].Source] = true
 			}
 		}
 	}

@@ -370,6 +370,12 @@ func (b builder) Build(ctx context.Context, a *api.Assignment, _ func([]api.Pull
 		if s.Image == brokenImage {
 			return nil, errors.New("RUN false: exit code 1")
 		}
+		if build := b.m.rack.buildImage; build != nil {
+			if out[s.Name], err = build(a.App, s); err != nil {
+				return nil, err
+			}
+			continue
+		}
 		image := api.Image{Repository: string(a.App), Digest: fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(s.Image)))}
 		for _, m := range b.m.rack.machines {
 			m.engine.AddImage(image.Ref(), fake.Image{Program: program, Info: runtime.ImageInfo{Entrypoint: []string{"/app"}, Size: api.MiB}, PullTime: 200 * time.Millisecond})

@@ -56,6 +56,8 @@ type rack struct {
 	// configure changes the configuration of the server, unless it is nil.
 	configure func(*server.Config)
 	ledger    *ledger // runs the programs of all images, unless it is nil
+	// buildImage makes the image of a service for the simulated builder, unless it is nil.
+	buildImage func(api.AppName, api.ServiceSpec) (api.Image, error)
 }
 
 // inBubble runs a test on a rack with one server and the given nodes, in virtual time.

@@ -3,6 +3,8 @@ package builds
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	"slipway/api"
 )
@@ -32,7 +34,10 @@ func (ct *Content) spread(ctx context.Context, b *api.Build, images map[api.Serv
 // CopyImages gives a promoted build the images of its origin, on most servers.
 func (ct *Content) CopyImages(ctx context.Context, from api.AppName, origin, b *api.Build) error {
 	for name, image := range origin.Images {
-		if ct.CopyImage == nil || b.Images[name].Digest != image.Digest { // a database keeps its own
+		used := slices.ContainsFunc(slices.Collect(maps.Values(b.Images)), func(i api.Image) bool {
+			return i.Digest == image.Digest
+		})
+		if ct.CopyImage == nil || !used { // a database keeps its own
 			continue
 		}
 		if err := ct.CopyImage(ctx, image, b.App); err != nil {

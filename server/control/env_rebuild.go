@@ -49,7 +49,7 @@ func (s *Server) argumentsOf(ctx context.Context, b *api.Build) []string {
 // noteChangedArguments warns of the variables whose values in a release differ from those in its images.
 func (s *Server) noteChangedArguments(ctx context.Context, v *state.View, r *api.Release, info *api.ReleaseInfo) error {
 	b, ok := v.Build(r.Build)
-	if !ok || b.Source == "" {
+	if !ok || b.Source == "" || b.Promoted != "" { // a promotion has warned about the variables of its images
 		return nil
 	}
 	built, err1 := s.secrets.Build(b)

@@ -201,9 +201,13 @@ func (rn *Runner) outline(ctx context.Context, v *state.View, a *api.App, p *sta
 			return nil, api.Errorf(api.CodeConflict,
 				"app %s has build %s of %s already; to deploy changed variables, run: slipway promote -a %[1]s", a.Name, b.ID, b.App)
 		}
-		p.Warnings = rn.readWarnings(ctx, b)
+		promoted, err := rn.promotedBuild(v, a, b, api.NewIDs(rn.cfg.Rand()).Build())
+		if err != nil {
+			promoted = &api.Build{Manifest: b.Manifest} // the plan reports the error
+		}
+		p.Warnings = slices.Concat(rn.readWarnings(ctx, b), promoted.Notes)
 		runs, _ = v.App(p.Change.From)
-		r.Build, r.Manifest, r.Services = b.ID, b.Manifest, b.Services
+		r.Build, r.Manifest, r.Services = b.ID, promoted.Manifest, b.Services
 		if active, ok := v.Release(runs.Release); ok {
 			r.Services = active.Services
 		}

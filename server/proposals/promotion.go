@@ -35,6 +35,29 @@ func runsPromoted(v *state.View, a *api.App, origin *api.Build) bool {
 	return ok && b.Promoted == origin.ID
 }
 
+// promotedBuild returns a build for an app with the images of origin, which is a build of another app.
+func (rn *Runner) promotedBuild(v *state.View, a *api.App, origin *api.Build, id api.BuildID) (*api.Build, error) {
+	secrets, err := rn.cfg.Secrets.Build(origin)
+	if err != nil {
+		return nil, err
+	}
+	b := &api.Build{
+		ID: id, App: a.Name, Promoted: origin.ID, Description: origin.Description, GitSHA: origin.GitSHA,
+		Manifest: origin.Manifest, ManifestFile: origin.ManifestFile, Services: origin.Services,
+		Platform: origin.Platform, Project: origin.Project, Images: map[api.ServiceName]api.Image{},
+	}
+	for name, image := range origin.Images {
+		image.Repository = string(a.Name)
+		b.Images[name] = image
+	}
+	if err := releases.AdoptResources(v, b); err != nil {
+		return nil, err
+	}
+	b = rn.keepKind(v, a, origin, b, secrets.Files)
+	b.Images = releases.PinResourceImages(v, b, b.Images)
+	return b, rn.cfg.Secrets.SealBuild(b, api.BuildSecrets{Files: secrets.Files})
+}
+
 // promotedRelease returns a build with the images of another app, and its release with the app's newest variables.
 func (rn *Runner) promotedRelease(
 	v *state.View, a *api.App, p *state.Proposal, ids *api.IDs,
@@ -43,31 +66,16 @@ func (rn *Runner) promotedRelease(
 	if !ok {
 		return nil, nil, api.NotFound("build", string(p.Build), nil)
 	}
-	secrets, err := rn.cfg.Secrets.Build(origin)
-	if err != nil {
-		return nil, nil, err
-	}
 	newest, err := rn.cfg.Releases.NewestSecrets(a.Name)
 	if err != nil {
 		return nil, nil, err
 	}
-	b := &api.Build{
-		ID: ids.Build(), App: a.Name, Author: p.Author, Reason: p.Reason, Authors: p.Authors, Promoted: origin.ID,
-		Description: origin.Description, GitSHA: origin.GitSHA, Manifest: origin.Manifest, Reads: p.Warnings,
-		ManifestFile: origin.ManifestFile, Services: origin.Services, Platform: origin.Platform, Project: origin.Project,
-		Images: map[api.ServiceName]api.Image{},
-	}
-	for name, image := range origin.Images {
-		image.Repository = string(a.Name)
-		b.Images[name] = image
-	}
-	if err := releases.AdoptResources(v, b); err != nil {
+	b, err := rn.promotedBuild(v, a, origin, ids.Build())
+	if err != nil {
 		return nil, nil, err
 	}
-	b.Images = releases.PinResourceImages(v, b, b.Images)
-	if err := rn.cfg.Secrets.SealBuild(b, api.BuildSecrets{Files: secrets.Files}); err != nil {
-		return nil, nil, err
-	}
+	b.Author, b.Reason, b.Authors = p.Author, p.Reason, p.Authors
+	b.Reads = slices.DeleteFunc(slices.Clone(p.Warnings), func(w string) bool { return slices.Contains(b.Notes, w) })
 	files, err := rn.cfg.Releases.FilesOf(origin.ID, origin.Manifest, b.Images)
 	if err != nil {
 		return nil, nil, err
@@ -76,7 +84,7 @@ func (rn *Runner) promotedRelease(
 	maps.Copy(env, newest.Written())
 	r, err := rn.cfg.Releases.Compile(releases.Draft{
 		ID: ids.Release(), App: a.Name, Build: b.ID, Manifest: b.Manifest, Author: p.Author,
-		Description: p.Summary, Images: b.Images, Files: files, Built: b.Services,
+		Description: p.Summary, Images: b.Images, Files: files, Built: b.Services, Places: b.Places,
 	}, env)
 	if err != nil {
 		return nil, nil, fmt.Errorf("build %s of %s cannot run with the variables of %s: %w", origin.ID, origin.App, a.Name, err)
