@@ -3339,7 +3339,8 @@ type DeployRequest struct {
 	NoCache       bool                   `protobuf:"varint,10,opt,name=no_cache,json=noCache,proto3" json:"no_cache,omitempty"` // build without the cache
 	Rehearse      bool                   `protobuf:"varint,11,opt,name=rehearse,proto3" json:"rehearse,omitempty"`              // run the hooks on copies of the databases first
 	RequestId     string                 `protobuf:"bytes,12,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	Chunk         []byte                 `protobuf:"bytes,13,opt,name=chunk,proto3" json:"chunk,omitempty"` // of the archive
+	Chunk         []byte                 `protobuf:"bytes,13,opt,name=chunk,proto3" json:"chunk,omitempty"`      // of the archive
+	Updates       bool                   `protobuf:"varint,14,opt,name=updates,proto3" json:"updates,omitempty"` // for a template: check for new images every night, and propose the update
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3463,6 +3464,13 @@ func (x *DeployRequest) GetChunk() []byte {
 		return x.Chunk
 	}
 	return nil
+}
+
+func (x *DeployRequest) GetUpdates() bool {
+	if x != nil {
+		return x.Updates
+	}
+	return false
 }
 
 // WaitForDeployRequest names either a build or a deployment.
@@ -9889,7 +9897,7 @@ const file_control_proto_rawDesc = "" +
 	"\x04wait\x18\x03 \x01(\x03R\x04wait\x12\x12\n" +
 	"\x04page\x18\x04 \x01(\tR\x04page\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x05 \x01(\tR\trequestId\"\xd6\x02\n" +
+	"request_id\x18\x05 \x01(\tR\trequestId\"\xf0\x02\n" +
 	"\rDeployRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n" +
 	"\x04team\x18\x02 \x01(\tR\x04team\x12\x14\n" +
@@ -9905,7 +9913,8 @@ const file_control_proto_rawDesc = "" +
 	"\brehearse\x18\v \x01(\bR\brehearse\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\f \x01(\tR\trequestId\x12\x14\n" +
-	"\x05chunk\x18\r \x01(\fR\x05chunkB\a\n" +
+	"\x05chunk\x18\r \x01(\fR\x05chunk\x12\x18\n" +
+	"\aupdates\x18\x0e \x01(\bR\aupdatesB\a\n" +
 	"\x05_port\"\xb3\x01\n" +
 	"\x14WaitForDeployRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x14\n" +
