@@ -103,6 +103,9 @@ func TestAPipelinePromotesThroughItsGates(t *testing.T) {
 		}
 		r.must(nil, r.SetPipeline(r.ctx, "production", api.Pipeline{From: "staging", Automatic: true, Wait: 2 * time.Minute,
 			Tests: []api.GateTest{{Service: "web", Command: "smoke test"}}, Approval: true}))
+		if app, err := r.App(r.ctx, "production"); err != nil || app.PromotesFrom != "staging" {
+			t.Errorf("production is %+v: %v", app, err)
+		}
 		r.fails(api.CodeInvalid, "circle")(nil, r.SetPipeline(r.ctx, "staging", api.Pipeline{From: "production"}))
 		r.fails(api.CodeConflict, "no build with a verified receipt")(ann.PromoteFrom(r.ctx, "production", "", false))
 
