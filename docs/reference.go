@@ -43,15 +43,20 @@ func reference(root *cobra.Command) string {
 	writeFlags(&b, "Flags:", root.LocalNonPersistentFlags())
 	writeFlags(&b, "Flags for all commands:", root.PersistentFlags())
 	b.WriteString("## Commands\n\n")
-	for _, group := range root.Groups() {
-		b.WriteString(group.Title + "\n\n")
-		writeIndex(&b, root, group.ID)
-	}
-	writeIndex(&b, root, "")
+	writeGroups(&b, root)
 	for _, c := range root.Commands() {
 		writeCommand(&b, c, "##")
 	}
 	return strings.TrimSpace(b.String()) + "\n"
+}
+
+// writeGroups lists the subcommands under their headings, and then those that have none.
+func writeGroups(b *strings.Builder, parent *cobra.Command) {
+	for _, group := range parent.Groups() {
+		b.WriteString(group.Title + "\n\n")
+		writeIndex(b, parent, group.ID)
+	}
+	writeIndex(b, parent, "")
 }
 
 // writeIndex lists the subcommands in a group.
@@ -94,10 +99,10 @@ func writeCommand(b *strings.Builder, c *cobra.Command, heading string) {
 	if c.Example != "" {
 		fmt.Fprintf(b, "Examples:\n\n```sh\n%s\n```\n\n", indent.ReplaceAllString(c.Example, ""))
 	}
-	if c.HasAvailableSubCommands() {
+	if c.HasAvailableSubCommands() && len(c.Groups()) == 0 {
 		b.WriteString("Subcommands:\n\n")
-		writeIndex(b, c, "")
 	}
+	writeGroups(b, c)
 	for _, sub := range c.Commands() {
 		writeCommand(b, sub, "###")
 	}

@@ -134,26 +134,26 @@ func docAnswer(t *testing.T, q *control.Inspector, words []string) string {
 	s := shell.New(nil, &out, &out, nil)
 	r := &pb.WhatIfRequest{App: flag("app")}
 	switch found.CommandPath() {
-	case "slipway explain":
+	case "slipway nodes explain":
 		e, err := q.Explain(flag("app"), args[0])
 		return printed(t, &out, err, commands.New(s).PrintExplanation(e))
-	case "slipway why-not":
+	case "slipway nodes why-not":
 		w, err := q.WhyNot(flag("app"), args[0], args[1])
 		return printed(t, &out, err, commands.New(s).PrintWhyNot(w))
-	case "slipway capacity":
+	case "slipway rack capacity":
 		return printed(t, &out, nil, commands.New(s).PrintCapacity(q.Capacity()))
-	case "slipway what-if scale":
+	case "slipway rack what-if scale":
 		counts := map[string]int64{}
 		for _, arg := range args {
 			name, n, _ := strings.Cut(arg, "=")
 			counts[name] = number(n)
 		}
 		r.Change = &pb.WhatIfRequest_Scale{Scale: &pb.NewScale{Counts: counts}}
-	case "slipway what-if node remove":
+	case "slipway rack what-if node remove":
 		r.Change = &pb.WhatIfRequest_RemoveNode{RemoveNode: args[0]}
-	case "slipway what-if node drain":
+	case "slipway rack what-if node drain":
 		r.Change = &pb.WhatIfRequest_DrainNode{DrainNode: args[0]}
-	case "slipway what-if node add":
+	case "slipway rack what-if node add":
 		n := api.Node{Capacity: api.Amount{CPU: api.MilliCPU(1000 * number(flag("cpu"))), Memory: api.MiB * api.Bytes(number(flag("memory")))}}
 		r.Change = &pb.WhatIfRequest_AddNodes{AddNodes: &pb.NewNodes{Count: int32(number(flag("count"))), Node: pb.Marshal(n)}}
 	default:

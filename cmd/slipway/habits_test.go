@@ -40,7 +40,7 @@ func TestHelpBeginsWithWhatToType(t *testing.T) {
 			t.Errorf("%s:\n%s", c.CommandPath(), help)
 		}
 		for _, sub := range c.Commands() {
-			if sub.IsAvailableCommand() && shell.OtherWay(sub) == "" && !strings.Contains(help, sub.Short) {
+			if sub.IsAvailableCommand() && !strings.Contains(help, sub.Short) {
 				t.Errorf("the help of %s lacks %s", c.CommandPath(), sub.Name())
 			}
 		}
@@ -77,7 +77,7 @@ func TestHintsForOtherPlatforms(t *testing.T) {
 	for line, want := range map[string]string{
 		"config:set A=1 -a shop":   `no command "config:set"; use: slipway env set NAME=VALUE --promote`,
 		"config":                   "for variables, use: slipway env",
-		"pg:backups:capture":       "use: slipway resources backup RESOURCE",
+		"pg:backups:capture":       "use: slipway backups create RESOURCE",
 		"pg:wait":                  "see: slipway resources --help",
 		"apps:create shop":         "did you mean: slipway apps create?",
 		"apps:destroy --confirm x": "did you mean: slipway apps remove?",

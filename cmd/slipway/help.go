@@ -29,7 +29,11 @@ func firstHelp(s *shell.Shell, root *cobra.Command) string {
 // setHelp gives the commands their help, and the command help its flag.
 func setHelp(s *shell.Shell, root *cobra.Command) {
 	all := false
+	var asked []string // the arguments of the command help
 	root.SetHelpFunc(func(c *cobra.Command, _ []string) {
+		if words := append(asked, c.Flags().Args()...); c == root && len(words) > 0 {
+			defer fmt.Fprintf(c.ErrOrStderr(), "\n%s\n", shell.Clean(shell.NoArgs(c, words).Error()))
+		}
 		if c == root && !all {
 			fmt.Fprint(c.OutOrStdout(), firstHelp(s, c))
 			return
@@ -40,6 +44,7 @@ func setHelp(s *shell.Shell, root *cobra.Command) {
 	for _, c := range root.Commands() {
 		if c.Name() == "help" {
 			c.Flags().BoolVar(&all, "all", false, "list all commands, the global flags and the exit codes")
+			c.PreRun = func(_ *cobra.Command, args []string) { asked = args }
 			c.Example = "  slipway help --all\n  slipway help env set"
 		}
 	}
@@ -63,7 +68,7 @@ func helpOf(s *shell.Shell, c *cobra.Command) string {
 		add("", c.Long)
 	}
 	if other := shell.OtherWay(c); other != "" {
-		add("", "This is the same as: slipway "+other)
+		add("", "This name keeps working, but the help and the manual use: slipway "+other)
 	}
 	add("Also called:", indented(strings.Join(c.Aliases, ", ")))
 	for _, group := range c.Groups() {
@@ -98,7 +103,7 @@ func indented(text string) string { return "  " + text }
 func commandList(c *cobra.Command, group string) string {
 	var b strings.Builder
 	for _, sub := range c.Commands() {
-		if sub.GroupID == group && (sub.IsAvailableCommand() || sub.Name() == "help") && shell.OtherWay(sub) == "" {
+		if sub.GroupID == group && (sub.IsAvailableCommand() || sub.Name() == "help") {
 			fmt.Fprintf(&b, "  %-*s %s\n", sub.NamePadding(), sub.Name(), sub.Short)
 		}
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -75,13 +76,25 @@ func example(t *testing.T, c *cobra.Command, line string) {
 	}
 }
 
-// Every command is under a heading of the help.
+// Where the help has headings, every command is under one, and every heading lists only commands that exist.
 func TestTopics(t *testing.T) {
-	for _, c := range rootCommand(shell.New(nil, nil, nil, nil)).Commands() {
-		if c.IsAvailableCommand() && c.GroupID == "" {
-			t.Errorf("%s is under no heading; add it to topics.go", c.CommandPath())
+	allCommands(rootCommand(shell.New(nil, nil, nil, nil)), func(parent *cobra.Command) {
+		var headed, listed []string
+		for _, topic := range topics[parent.CommandPath()] {
+			headed = append(headed, strings.Fields(topic.commands)...)
 		}
-	}
+		for _, c := range parent.Commands() {
+			if !c.Hidden {
+				listed = append(listed, c.Name())
+			}
+		}
+		if slices.Sort(headed); len(headed) > 0 && !slices.Equal(headed, listed) {
+			t.Errorf("%s has the commands %q, but topics.go has %q", parent.CommandPath(), listed, headed)
+		}
+		if !parent.HasParent() && len(listed) > 37 {
+			t.Errorf("the help lists %d commands; put a new one below another", len(listed))
+		}
+	})
 }
 
 // shellWords splits a command line; double quotes keep words together.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
 	"testing"
@@ -17,14 +18,14 @@ var removes = regexp.MustCompile(`^(remove|delete|rm|purge|prune|destroy|drop|fo
 
 // losesNothing has the commands that remove something and do not ask, each with the reason.
 var losesNothing = map[string]string{
-	"env unset":             "earlier releases keep the value",
-	"rack resources unlink": "rack resources link undoes it",
-	"what-if node remove":   "it changes nothing",
+	"env unset":                "earlier releases keep the value",
+	"rack resources unlink":    "rack resources link undoes it",
+	"rack what-if node remove": "it changes nothing",
 }
 
 // asksElsewhere has the commands that ask only in a state which this rack lacks.
 var asksElsewhere = map[string]bool{
-	"addresses remove": true, "rack uninstall": true, "resources remove": true, "volumes give-up": true,
+	"rack addresses remove": true, "rack uninstall": true, "resources remove": true, "volumes give-up": true,
 }
 
 // removals returns the command line of each command that removes something, with arguments.
@@ -34,7 +35,8 @@ func removals(t *testing.T, c *cobra.Command, given map[string]string) (lines []
 		lines = append(lines, removals(t, sub, given)...)
 	}
 	path := strings.TrimPrefix(c.CommandPath(), "slipway ")
-	if !removes.MatchString(c.Name()+": "+c.Short) || losesNothing[path] != "" {
+	listed := cmp.Or(shell.OtherWay(c), path)
+	if !removes.MatchString(c.Name()+": "+c.Short) || losesNothing[listed] != "" {
 		return lines
 	}
 	if c.Flags().Lookup("yes") == nil {
@@ -45,7 +47,7 @@ func removals(t *testing.T, c *cobra.Command, given map[string]string) (lines []
 	if !ok && c.ValidateArgs([]string{"x"}) == nil {
 		args = "x"
 	}
-	if asksElsewhere[path] {
+	if asksElsewhere[listed] {
 		return lines
 	}
 	return append(lines, path+" "+args)
@@ -74,7 +76,7 @@ func TestWhatCannotBeUndoneAsks(t *testing.T) {
 	c.agent.backUp()
 	lines := removals(t, rootCommand(shell.New(nil, nil, nil, nil)), map[string]string{
 		"apps remove": "empty", "rack resources remove": "main", "logout": "", "resources backups remove": "KNEW",
-		"apps backups remove": "whole", "volumes prune": "web",
+		"apps backups remove": "whole", "volumes prune": "web", "backups remove": "whole", "context logout": "",
 		"volumes backups remove": regexp.MustCompile(`K[A-Z]{10}`).FindString(c.must("volumes", "backups", "-a", "shop")),
 	})
 	if len(lines) < 25 {

@@ -23,8 +23,8 @@ import (
 
 // ownTimeouts are the commands that were released with their own --timeout. Do not add any.
 var ownTimeouts = []string{
-	"run", "test", "jobs run", "rack encrypt on", "rack encrypt off", "rack install", "rack install aws",
-	"rack uninstall", "rack upgrade", "nodes add", "nodes reboot", "nodes remove",
+	"run", "test", "builds test", "jobs run", "rack encrypt on", "rack encrypt off", "rack install",
+	"rack install aws", "rack uninstall", "rack upgrade", "nodes add", "nodes reboot", "nodes remove",
 }
 
 // TestEveryCommandTakesATimeLimit replaces the work of each command with a wait that never ends.

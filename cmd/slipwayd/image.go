@@ -27,7 +27,7 @@ func imageCommand() *cobra.Command {
 			"its version.\n\n" +
 			"Builds and resources look in the rack's registry first, so the rack can then\n" +
 			"build apps and run databases without an external registry. To push any other\n" +
-			"image, use `slipway images push`.\n\n" +
+			"image, use `slipway rack images push`.\n\n" +
 			"The command uses the rack whose data is in --dir, or else the rack that slipway\n" +
 			"is logged in to.",
 		Args: cobra.MinimumNArgs(1),

@@ -74,7 +74,7 @@ func TestCommandsGiveUpWhenTheOnlyNodeIsDown(t *testing.T) {
 			{"apps undelete gone", "continues"},
 			{"jobs run fill -a shop", "slipway jobs cancel"},
 			{"apps clone shop --name staging", "continues"},
-			{"resources restore usual " + string(backups[0].ID) + " --yes -a shop", "slipway operations cancel"},
+			{"resources restore usual " + string(backups[0].ID) + " --yes -a shop", "slipway apps operations cancel"},
 			{"rack ca rotate --wait", "--force"},
 		} {
 			r.givesUp(c.line, 0, 30*time.Second, "node n1 is", c.then)

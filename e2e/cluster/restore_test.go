@@ -267,7 +267,7 @@ func TestADatabaseComesBackOnItsOnlyNode(t *testing.T) {
 		}
 	}
 	r.query("UPDATE notes SET note = 'newer'")
-	r.mentions(restore(oldest), "Backing up database... OK", "A restore does not change volumes", "slipway volumes revert database --generation ")
+	r.mentions(restore(oldest), "Backing up database... OK", "A restore does not change volumes", "slipway backups undo database --generation ")
 	note("good")
 	r.Must("volumes", "revert", "database", "--yes", "-a", ledgerApp)
 	note("newer")

@@ -37,7 +37,7 @@ func TestTutorial(t *testing.T) {
 		t.Fatal("the page has no step that cleans up")
 	}
 	r, user, options := tutorialRack(t)
-	const authority = "$ slipway certs authority set"
+	const authority = "$ slipway rack certs authority set"
 	user.Follow(regexp.MustCompile(regexp.QuoteMeta(authority)+".*").ReplaceAllString(steps, "$0"+options))
 	r.shopGoesOn(user)
 	user.Follow(cleanUp)

@@ -189,7 +189,7 @@ func fromNomad(r *Reader, p *Page) {
 	r.Expect("curl -kL https://shop.example", "Hello, web|s3cret|...")
 	r.has(r.Type(p.Mentioned("slipway ps")), "running")
 	r.Type(p.Mentioned("slipway why"))
-	r.Type(p.Mentioned("slipway what-if deploy"))
+	r.Type(p.Mentioned("slipway rack what-if deploy"))
 }
 
 // convox stands in for the CLI of Convox, whose own requests e2e/rack replays. Slipway exports the same kind of file.
@@ -207,7 +207,7 @@ func fromConvox(r *Reader, p *Page) {
 	r.Type(`tar xzf shop.tgz && sed -i 's/"old"/"shop"/' app.json && tar czf shop.tgz app.json env build.tgz`)
 	p.Through("--dry-run")
 	r.has(r.visit(p.Through("--env", Answer{"[y/N]", "y"})), "open")
-	r.has(p.Through("slipway services"), "https://shop.")
+	r.has(p.Through("slipway ps services"), "https://shop.")
 	r.has(r.Type("slipway exec web -a shop -- env"), "@db.example.com/shop")
 }
 
@@ -222,10 +222,10 @@ func fromATemplate(r *Reader, p *Page) {
 	r.has(r.Type(p.Mentioned("slipway env -a blog")), "SERVICE_PASSWORD_ADMIN=")
 
 	publish("<h1>The new blog</h1>")
-	r.Type(p.Mentioned("slipway propose update") + " -a blog")
+	r.Type(p.Mentioned("slipway pipeline propose update") + " -a blog")
 	proposals, err := r.rack.Proposals(r.t.Context(), api.AppName("blog"))
 	r.check(err)
-	r.has(p.Through("slipway proposals"), string(proposals[0].ID))
+	r.has(p.Through("slipway pipeline proposals"), string(proposals[0].ID))
 	p.Instead("PABCDEFGHIJ", string(proposals[0].ID))
 	p.Through("approve")
 	r.has(r.visit(installed), "The new blog")

@@ -51,7 +51,7 @@ func (r *Reader) edit(diff string) {
 }
 
 // lookups change nothing, so a reader who is too early types them again.
-var lookups = regexp.MustCompile(`^slipway (status|ps|certs|logs .*)$`)
+var lookups = regexp.MustCompile(`^slipway (status|ps|rack certs|logs .*)$`)
 
 // curlUntrusted is the exit code of curl for a certificate that it does not trust. It has sent no request then.
 const curlUntrusted = 60

@@ -31,13 +31,14 @@ func (s CLI) addressesCommand() *cobra.Command {
 			"floating IP address moves between nodes on the same Ethernet network. For a DNS\n" +
 			"name, the rack keeps the A and AAAA records pointing to the nodes whose routers\n" +
 			"are healthy.",
-		Example: "  slipway addresses add 192.0.2.50\n  slipway addresses add '*.apps.example.com'\n  slipway addresses",
+		Example: "  slipway rack addresses add 192.0.2.50\n  slipway rack addresses add '*.apps.example.com'\n" +
+			"  slipway rack addresses",
 	})
 	c.AddCommand(
 		s.NewCommand(shell.Command{
 			Use: "list", Short: "List floating addresses and DNS names", Run: s.listAddresses,
 			Long:    "List the floating addresses and DNS names, and the nodes that they point to.",
-			Example: "  slipway addresses list --json",
+			Example: "  slipway rack addresses list --json",
 		}),
 		s.addAddressCommand(),
 		s.removeAddressCommand(),
@@ -55,12 +56,12 @@ func (s CLI) addAddressCommand() *cobra.Command {
 			"unused address on their Ethernet network, and is refused if another machine\n" +
 			"responds to it.\n\n" +
 			"For a host name, the rack maintains an A or AAAA record for each healthy router\n" +
-			"in the pool, using the provider from `slipway certs dns`. A node's address\n" +
+			"in the pool, using the provider from `slipway rack certs dns`. A node's address\n" +
 			"comes from its public-ipv4 and public-ipv6 labels, or else is its address in\n" +
 			"the rack. The rack never removes the last record, or a record that it did not\n" +
 			"add or adopt.",
-		Example: "  slipway addresses add 192.0.2.50\n  slipway addresses add 2001:db8::50 --pool front\n" +
-			"  slipway addresses add '*.apps.example.com' --adopt",
+		Example: "  slipway rack addresses add 192.0.2.50\n  slipway rack addresses add 2001:db8::50 --pool front\n" +
+			"  slipway rack addresses add '*.apps.example.com' --adopt",
 		Run: func(ctx context.Context, args []string) error { return s.addAddress(ctx, args[0], o) },
 	})
 	c.Flags().StringVar((*string)(&o.Pool), "pool", "", "pool whose nodes receive the traffic (default \"default\")")
@@ -113,7 +114,7 @@ func (s CLI) addAddress(ctx context.Context, address string, o client.AddressOpt
 // awaitAddress waits until an address works, or has a problem.
 func (s CLI) awaitAddress(ctx context.Context, rack *client.Client, address string) (e api.Edge, err error) {
 	end, unheard := s.Now().Add(addressMax), 0
-	work := rackWork("address setup", "addresses")
+	work := rackWork("address setup", "rack addresses")
 	err = s.Await(ctx, work, addressEvery, func() (_ bool, err error) {
 		e, err = findAddress(ctx, rack, address)
 		switch {
@@ -128,7 +129,7 @@ func (s CLI) awaitAddress(ctx context.Context, rack *client.Client, address stri
 		case len(e.Floating)+len(e.Names) == 0:
 			return true, api.Errorf(api.CodeConflict, "somebody has removed %s meanwhile", address)
 		case s.Now().After(end):
-			return true, api.Errorf(api.CodeUnavailable, "%s does not work yet; the rack keeps trying: slipway addresses",
+			return true, api.Errorf(api.CodeUnavailable, "%s does not work yet; the rack keeps trying: slipway rack addresses",
 				address)
 		}
 		return false, nil
@@ -139,7 +140,7 @@ func (s CLI) awaitAddress(ctx context.Context, rack *client.Client, address stri
 // refuseAddress returns the problem of an address. A floating address that is new is removed again, or the rack would
 // take it as soon as its owner is away for a moment.
 func refuseAddress(ctx context.Context, rack *client.Client, e api.Edge, isNew bool) error {
-	const stays = "%s: %s; the rack keeps trying until you type: slipway addresses remove '%[1]s'"
+	const stays = "%s: %s; the rack keeps trying until you type: slipway rack addresses remove '%[1]s'"
 	switch {
 	case len(e.Names) > 0 && e.Names[0].Problem != "":
 		return api.Errorf(api.CodeConflict, stays, e.Names[0].Name, shell.OneLine(e.Names[0].Problem))
@@ -163,8 +164,9 @@ func (s CLI) removeAddressCommand() *cobra.Command {
 		Long: "Remove a floating address or a DNS name. A floating address is released\n" +
 			"immediately, so clients can no longer reach it. A DNS name's records stay at\n" +
 			"the provider, but the rack stops updating them.",
-		Example: "  slipway addresses remove 192.0.2.50 --yes\n  slipway addresses remove '*.apps.example.com'",
-		Run:     func(ctx context.Context, args []string) error { return s.removeAddress(ctx, args[0], yes) },
+		Example: "  slipway rack addresses remove 192.0.2.50 --yes\n" +
+			"  slipway rack addresses remove '*.apps.example.com'",
+		Run: func(ctx context.Context, args []string) error { return s.removeAddress(ctx, args[0], yes) },
 	})
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	c.ValidArgsFunction = cobra.NoFileCompletions
@@ -209,7 +211,7 @@ func (s CLI) listAddresses(ctx context.Context, _ []string) error {
 func (s CLI) printAddresses(ctx context.Context, rack *client.Client, e api.Edge) error {
 	return s.Print(e, func() error {
 		if len(e.Floating)+len(e.Names) == 0 {
-			s.Say("The rack has no floating address and no DNS name; add one: slipway addresses add IP|NAME")
+			s.Say("The rack has no floating address and no DNS name; add one: slipway rack addresses add IP|NAME")
 			return nil
 		}
 		nodes, err := rack.Nodes(ctx)

@@ -21,11 +21,12 @@ func (s CLI) alertsCommand() *cobra.Command {
 			"webhook. It gets one message when a trouble in `slipway status` has lasted for\n" +
 			"a minute, and another when the trouble is resolved. Channel URLs are never\n" +
 			"shown.",
-		Example: "  slipway alerts add - < url\n  slipway alerts test\n  slipway alerts silence --for 2h -a shop",
+		Example: "  slipway rack alerts add - < url\n  slipway rack alerts test\n" +
+			"  slipway rack alerts silence --for 2h -a shop",
 	})
 	c.AddCommand(
 		s.NewCommand(shell.Command{
-			Use: "list", Short: "List channels and silences", Run: s.listChannels, Example: "  slipway alerts list --json",
+			Use: "list", Short: "List channels and silences", Run: s.listChannels, Example: "  slipway rack alerts list --json",
 			Long: "List the alert channels, or only one app's channels with -a. The columns show\n" +
 				"how many messages were delivered to each channel, how many are queued, and how\n" +
 				"many were dropped.",
@@ -35,14 +36,14 @@ func (s CLI) alertsCommand() *cobra.Command {
 			Use: "remove NAME", Short: "Remove a channel", Args: shell.Between(1, 1), Names: shell.ChannelNames,
 			Loss:    shell.Loses("The rack forgets channel %s with its URL, and the messages that wait for it."),
 			Long:    "Remove an alert channel. Messages that are still queued for it are not sent.",
-			Example: "  slipway alerts remove slack",
+			Example: "  slipway rack alerts remove slack",
 		}),
 		s.channelCommand(s.testChannels, shell.Command{
 			Use: "test [NAME]", Short: "Send a test message", Args: shell.Between(0, 1), Names: shell.ChannelNames,
-			Long: "Send a test message to one channel, or to every channel that `slipway alerts`\n" +
-				"lists. The command fails if a receiver does not accept the message. For\n" +
-				"PagerDuty, it triggers an alert and then resolves it.",
-			Example: "  slipway alerts test slack",
+			Long: "Send a test message to one channel, or to every channel that\n" +
+				"`slipway rack alerts` lists. The command fails if a receiver does not accept the\n" +
+				"message. For PagerDuty, it triggers an alert and then resolves it.",
+			Example: "  slipway rack alerts test slack",
 		}),
 		s.silenceCommand(),
 	)
@@ -84,9 +85,9 @@ func (s CLI) addChannelCommand() *cobra.Command {
 			"input.\n\n" +
 			"If a channel with the same name exists, it is replaced, and its queued messages\n" +
 			"go to the new URL.",
-		Example: "  slipway alerts add - --deployments -a shop < url\n" +
-			"  slipway alerts add https://ntfy.example.com/rack --kind ntfy\n" +
-			"  slipway alerts add https://watch.example.com/ping/rack --kind heartbeat",
+		Example: "  slipway rack alerts add - --deployments -a shop < url\n" +
+			"  slipway rack alerts add https://ntfy.example.com/rack --kind ntfy\n" +
+			"  slipway rack alerts add https://watch.example.com/ping/rack --kind heartbeat",
 		Run: func(ctx context.Context, args []string) error { return s.addChannel(ctx, args[0], f) },
 	})
 	c.Flags().StringVar(&f.name, "name", "", "name of the channel (default: its kind)")
@@ -204,7 +205,7 @@ func (s CLI) findChannels(
 	named := slices.DeleteFunc(all.Channels, func(c api.Channel) bool { return c.Name != name })
 	switch {
 	case len(named) == 0:
-		return nil, api.NotFoundSee("channel", name, known, "slipway alerts")
+		return nil, api.NotFoundSee("channel", name, known, "slipway rack alerts")
 	case len(named) > 1 && named[0].Owner() != "":
 		return nil, shell.Usage("%d apps have a channel %s; name one with -a, or a team with --team", len(named), name)
 	}
@@ -217,7 +218,7 @@ func (s CLI) removeChannel(ctx context.Context, args []string, team api.TeamName
 		return err
 	}
 	if args[0] == "" {
-		return shell.Usage("name the channel to remove; see: slipway alerts")
+		return shell.Usage("name the channel to remove; see: slipway rack alerts")
 	}
 	found, err := s.findChannels(ctx, rack, args[0], team)
 	if err != nil {
@@ -251,7 +252,7 @@ func (s CLI) testChannels(ctx context.Context, args []string, team api.TeamName)
 		return err
 	}
 	if len(found) == 0 {
-		return api.Errorf(api.CodeNotFound, "there is no channel to test; add one: slipway alerts add URL")
+		return api.Errorf(api.CodeNotFound, "there is no channel to test; add one: slipway rack alerts add URL")
 	}
 	var sent []api.ChannelKey
 	var failures []error

@@ -23,8 +23,8 @@ func (s CLI) silenceCommand() *cobra.Command {
 			"node/NAME or service/shop/web.\n\n" +
 			"`slipway status` still lists silenced troubles. If a trouble outlasts the\n" +
 			"silence, its message is sent when the silence ends.",
-		Example: "  slipway alerts silence node/node2 --for 2h\n  slipway alerts silence -a shop\n" +
-			"  slipway alerts silence --end -a shop",
+		Example: "  slipway rack alerts silence node/node2 --for 2h\n  slipway rack alerts silence -a shop\n" +
+			"  slipway rack alerts silence --end -a shop",
 		Run: func(ctx context.Context, args []string) error { return s.silence(ctx, shell.First(args), length, end) },
 	})
 	c.Flags().StringVar(&length, "for", "1h", "how long, such as 30m, 12h or 7d; at most 30 days")

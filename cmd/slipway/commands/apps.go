@@ -18,8 +18,8 @@ import (
 func (s CLI) appsCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
 		Use: "apps", Short: "List and manage apps", Example: "  slipway apps\n  slipway apps create hello",
-		Long: "List the apps on the rack. Use the subcommands to create, inspect, stop, back\n" +
-			"up and remove apps.",
+		Long: "List the apps on the rack. Use the subcommands to create, inspect, stop and\n" +
+			"remove apps.",
 		Run: func(ctx context.Context, _ []string) error { return s.listApps(ctx) },
 	})
 	c.AddCommand(
@@ -34,9 +34,11 @@ func (s CLI) appsCommand() *cobra.Command {
 			Example: "  slipway apps info hello", Args: shell.Between(0, 1),
 			Run: s.withApp(s.appInfo),
 		}),
-		s.deleteAppCommand(), s.undeleteAppCommand(), shell.SameAs("volumes", s.appVolumesCommand()),
+		s.deleteAppCommand(), s.undeleteAppCommand(),
+		shell.SameAs("volumes sizes", withExamples(s.appVolumesCommand(), "volumes sizes", "apps volumes")),
 		s.stopAppCommand(), s.startAppCommand(), s.renameAppCommand(),
-		s.backupAppCommand(), s.appBackupsCommand(), s.restoreAppCommand(),
+		shell.SameAs("backups create", s.backupAppCommand()), shell.SameAs("backups", s.appBackupsCommand()),
+		shell.SameAs("backups restore --all", s.restoreAppCommand()),
 		s.NewCommand(shell.Command{
 			Use: "cancel [NAME]", Names: shell.AppNames, Short: "Cancel the deployment in progress",
 			Example: "  slipway apps cancel hello",

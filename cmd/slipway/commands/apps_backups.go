@@ -23,16 +23,20 @@ func (s CLI) backupAppCommand() *cobra.Command {
 			"continues even if you press Ctrl-C.",
 		Example: "  slipway apps backup shop --name before-import", Args: shell.Between(0, 1),
 		Run: s.withApp(func(ctx context.Context, rack *client.Client, app api.AppName) error {
-			b, err := s.backUpApp(ctx, rack, app, api.BackupSet{Name: name})
-			if err != nil {
-				return err
-			}
-			s.noteLeftOut(ctx, rack, app, &b, "The backup does not have")
-			return s.Print(b, shell.Nothing)
+			return s.createAppBackup(ctx, rack, app, name)
 		}),
 	})
 	c.Flags().StringVar(&name, "name", "", "a name for the backup")
 	return c
+}
+
+func (s CLI) createAppBackup(ctx context.Context, rack *client.Client, app api.AppName, name string) error {
+	b, err := s.backUpApp(ctx, rack, app, api.BackupSet{Name: name})
+	if err != nil {
+		return err
+	}
+	s.noteLeftOut(ctx, rack, app, &b, "The backup does not have")
+	return s.Print(b, shell.Nothing)
 }
 
 // backUpApp makes a backup of an app, and waits until all its parts have ended.
@@ -80,9 +84,9 @@ func findAppBackup(ctx context.Context, rack *client.Client, app api.AppName, ca
 	}
 	if called == "" {
 		return api.AppBackup{}, api.Errorf(api.CodeNotFound,
-			"app %s has no backup of its own; to restore one part, see: slipway resources restore, slipway volumes restore", app)
+			"app %s has no backup of its own; to restore one part, see: slipway backups restore --help", app)
 	}
-	return api.AppBackup{}, api.NotFoundSee("backup", called, nil, "slipway apps backups "+string(app))
+	return api.AppBackup{}, api.NotFoundSee("backup", called, nil, "slipway backups -a "+string(app))
 }
 
 // partsLine names the parts of a backup, and says what is wrong with any.
@@ -139,37 +143,32 @@ func (s CLI) appBackupsCommand() *cobra.Command {
 		Long: "Delete a whole-app backup and all its parts, including the copies in the rack's\n" +
 			"bucket. BACKUP is the backup's ID or name.",
 		Example: "  slipway apps backups remove before-import -a shop",
-		Run: func(ctx context.Context, args []string) error {
-			rack, app, err := s.Open(ctx)
-			if err != nil {
-				return err
-			}
-			return s.Step("Deleting backup "+shell.OneLine(args[0]), func() (string, error) {
-				return "", rack.DeleteAppBackup(ctx, app, args[0])
-			})
-		},
+		Run:     s.OnApp(s.deleteAppBackup),
 	}))
 	return c
 }
 
+func (s CLI) deleteAppBackup(ctx context.Context, c shell.Call) error {
+	return s.Step("Deleting backup "+shell.OneLine(c.Args[0]), func() (string, error) {
+		return "", c.Rack.DeleteAppBackup(ctx, c.App, c.Args[0])
+	})
+}
+
 func (s CLI) listAppBackups(ctx context.Context, rack *client.Client, app api.AppName) error {
 	all, err := rack.AppBackups(ctx, app)
-	if err != nil {
-		return err
-	}
-	return s.Print(all, func() error {
-		var rows [][]string
-		for _, b := range all {
-			name := b.Name
-			switch {
-			case b.Before != "":
-				name = "(before the restore of " + string(b.Before) + ")"
-			case b.Clone != "":
-				name = "(for the clone " + string(b.Clone) + ")"
-			}
-			rows = append(rows,
-				[]string{string(b.ID), name, string(b.Status), s.Ago(b.Created), string(b.Release), partsLine(&b)})
+	return s.printAppBackups(all, err)
+}
+
+func (s CLI) printAppBackups(all []api.AppBackup, err error) error {
+	head := []string{"ID", "NAME", "STATUS", "CREATED", "RELEASE", "PARTS"}
+	return shell.List(s.Shell, all, err, head, func(b api.AppBackup) []string {
+		name := b.Name
+		switch {
+		case b.Before != "":
+			name = "(before the restore of " + string(b.Before) + ")"
+		case b.Clone != "":
+			name = "(for the clone " + string(b.Clone) + ")"
 		}
-		return s.Table([]string{"ID", "NAME", "STATUS", "CREATED", "RELEASE", "PARTS"}, rows)
+		return []string{string(b.ID), name, string(b.Status), s.Ago(b.Created), string(b.Release), partsLine(&b)}
 	})
 }

@@ -54,7 +54,7 @@ func (s CLI) undeleteAppCommand() *cobra.Command {
 func (s CLI) appVolumesCommand() *cobra.Command {
 	return s.NewCommand(shell.Command{
 		Use: "volumes [NAME]", Names: shell.AppNames, Short: "List an app's volumes and their sizes",
-		Example: "  slipway apps volumes hello",
+		Example: "  slipway volumes sizes hello",
 		Long:    "List an app's volumes, with the node, size on disk and creation time of each.",
 		Args:    shell.Between(0, 1),
 		Run: s.withApp(func(ctx context.Context, rack *client.Client, app api.AppName) error {

@@ -23,11 +23,11 @@ func (s CLI) awsCommand() *cobra.Command {
 			"to values stored on AWS, pools can get machines from an Auto Scaling group, and\n" +
 			"load balancers are kept in sync with the nodes. Without an account, the rack\n" +
 			"runs databases, caches and buckets itself.",
-		Example: "  slipway aws\n  slipway aws set --region eu-west-1 --access-key AK < secret",
+		Example: "  slipway rack aws\n  slipway rack aws set --region eu-west-1 --access-key AK < secret",
 	})
 	c.AddCommand(s.setAWSCommand(), s.NewCommand(shell.Command{
 		Use: "remove", Short: "Disconnect the rack from AWS",
-		Args: shell.Between(0, 0), Example: "  slipway aws remove",
+		Args: shell.Between(0, 0), Example: "  slipway rack aws remove",
 		Loss: shell.Loses("The rack forgets the account at AWS and its keys."),
 		Long: "Remove the AWS account and its keys from the rack. This is refused while the\n" +
 			"account still holds resources for the rack, or a pool gets its machines from\n" +
@@ -41,7 +41,7 @@ func (s CLI) policyCommand() *cobra.Command {
 	region := ""
 	c := s.NewCommand(shell.Command{
 		Use: "policy", Short: "Print the IAM policy that the rack needs", Args: shell.Between(0, 0),
-		Example: "  slipway aws policy > policy.json\n  slipway aws policy --region us-gov-west-1",
+		Example: "  slipway rack aws policy > policy.json\n  slipway rack aws policy --region us-gov-west-1",
 		Long: "Print an IAM policy with the minimum permissions that the rack's keys need. The\n" +
 			"policy allows changes only to the following:\n\n" +
 			"  resources whose names start with " + managed.Prefix + "\n" +
@@ -67,8 +67,8 @@ func (s CLI) setAWSCommand() *cobra.Command {
 			"least two subnets, and security groups that allow traffic from the nodes. Both\n" +
 			"settings are kept when you change the keys for the same account and region. To\n" +
 			"clear them, pass none.",
-		Example: "  slipway aws set --region eu-west-1 --access-key AK < secret\n" +
-			"  slipway aws set --region eu-west-1 --subnets subnet-0a1b2c3d,subnet-4e5f6a7b --security-groups sg-0a1b2c3d",
+		Example: "  slipway rack aws set --region eu-west-1 --access-key AK < secret\n" +
+			"  slipway rack aws set --region eu-west-1 --subnets subnet-0a1b2c3d,subnet-4e5f6a7b --security-groups sg-0a1b2c3d",
 	})
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
 		return s.setAWS(cmd.Context(), at, cmd.Flags().Changed("default"))
@@ -176,7 +176,7 @@ func (s CLI) showAWS(ctx context.Context, _ []string) error {
 func (s CLI) noteDataAtAWS(ctx context.Context, rack *client.Client) {
 	at, err := rack.AWS(ctx)
 	if err == nil && len(at.Resources) > 0 { // else there is no account, or the user may not see it
-		s.Say("note: the bucket has no backups of the %s at AWS; see: slipway risks",
+		s.Say("note: the bucket has no backups of the %s at AWS; see: slipway rack risks",
 			shell.Count(len(at.Resources), "resource"))
 	}
 }

@@ -84,7 +84,8 @@ func (s CLI) buildCommand() *cobra.Command {
 			"Files listed in .dockerignore are not uploaded. Neither is .git, unless you set\n" +
 			"the build argument BUILDKIT_CONTEXT_KEEP_GIT_DIR=1. If the rack already has the\n" +
 			"same source, the upload is skipped.",
-		Example: "  slipway build\n  slipway build services/api -a api --build-args VERSION=2", Args: shell.Between(0, 1),
+		Example: "  slipway builds create\n" +
+			"  slipway builds create services/api -a api --build-args VERSION=2", Args: shell.Between(0, 1),
 		Run: func(ctx context.Context, args []string) error {
 			dir := shell.Directory(args)
 			rack, app, err := s.OpenIn(ctx, dir)

@@ -56,7 +56,7 @@ func newestComplete(ctx context.Context, rack *client.Client, app api.AppName) (
 			return string(b.ID), nil
 		}
 	}
-	return "", api.Errorf(api.CodeNotFound, "app %q has no complete build; create one with: slipway build -a %s", app, app)
+	return "", api.Errorf(api.CodeNotFound, "app %q has no complete build; create one with: slipway builds create -a %s", app, app)
 }
 
 func (s CLI) importBuildCommand() *cobra.Command {

@@ -12,7 +12,7 @@ import (
 
 func (s CLI) capacityCommand() *cobra.Command {
 	return s.NewCommand(shell.Command{
-		Use: "capacity", Short: "Show the capacity of every pool", Example: "  slipway capacity",
+		Use: "capacity", Short: "Show the capacity of every pool", Example: "  slipway rack capacity",
 		Long: "Show each pool's capacity: how much is available to processes, how much they\n" +
 			"use now, and how much is reserved for the system. You also see the largest free\n" +
 			"slot, which is on the node with the most free memory.\n\n" +

@@ -22,14 +22,14 @@ func (s CLI) certificatesCommand() *cobra.Command {
 		Long: "List the TLS certificates for your apps' domains. If a domain has no\n" +
 			"certificate, you see why. Private keys are never shown.\n\n" +
 			"Once you have chosen an ACME CA such as Let's Encrypt with\n" +
-			"`slipway certs authority set`, the rack automatically requests and renews a\n" +
+			"`slipway rack certs authority set`, the rack automatically requests and renews a\n" +
 			"certificate for each domain in an active release's manifest.",
-		Example: "  slipway certs\n  slipway certs authority set --email ops@example.com\n" +
-			"  slipway certs import www.example.com.pem",
+		Example: "  slipway rack certs\n  slipway rack certs authority set --email ops@example.com\n" +
+			"  slipway rack certs import www.example.com.pem",
 	})
 	c.AddCommand(
 		s.NewCommand(shell.Command{
-			Use: "list", Short: "List certificates", Run: list, Example: "  slipway certs list",
+			Use: "list", Short: "List certificates", Run: list, Example: "  slipway rack certs list",
 			Long: "List the TLS certificates for your apps' domains, and the domains that have no\n" +
 				"certificate.",
 		}),
@@ -37,7 +37,7 @@ func (s CLI) certificatesCommand() *cobra.Command {
 		s.NewCommand(shell.Command{
 			Use: "remove ID", Short: "Remove a certificate", Args: shell.Between(1, 1),
 			Loss:  shell.Loses("Certificate %s is deleted with its key. The routers stop using it at once."),
-			Names: shell.CertificateNames, Example: "  slipway certs remove imported:www.example.com",
+			Names: shell.CertificateNames, Example: "  slipway rack certs remove imported:www.example.com",
 			Long: "Remove a certificate. The routers stop using it immediately. If the rack\n" +
 				"requested the certificate and an active release still uses the domain, the rack\n" +
 				"requests a new one.",
@@ -45,7 +45,7 @@ func (s CLI) certificatesCommand() *cobra.Command {
 		}),
 		s.NewCommand(shell.Command{
 			Use: "renew ID...", Short: "Renew certificates now", Args: shell.Between(1, -1),
-			Names: shell.CertificateNames, Example: "  slipway certs renew www.example.com",
+			Names: shell.CertificateNames, Example: "  slipway rack certs renew www.example.com",
 			Long: "Request certificates now instead of waiting for the rack's next attempt. The\n" +
 				"old certificates stay in use until the new ones are issued.\n\n" +
 				"CAs limit how often they issue a certificate for the same domain. Let's Encrypt\n" +
@@ -55,7 +55,7 @@ func (s CLI) certificatesCommand() *cobra.Command {
 		s.NewCommand(shell.Command{
 			Use: "use ID SERVICE", Short: "Choose which certificate a service uses", Args: shell.Between(2, 2),
 			Names: shell.CertificateNames, SecondNames: shell.ServiceNames,
-			Example: "  slipway certs use imported:www.example.com web",
+			Example: "  slipway rack certs use imported:www.example.com web",
 			Long: "Tell the routers to prefer a certificate for a service's domains, regardless of\n" +
 				"the manifest. Your choice persists across deployments. To follow the manifest\n" +
 				"again, pass `auto` as the ID.",
@@ -148,7 +148,8 @@ func (s CLI) importCertificateCommand() *cobra.Command {
 			"it is read from standard input.\n\n" +
 			"The certificate replaces any imported certificate with the same host names. The\n" +
 			"rack does not renew imported certificates.",
-		Example: "  slipway certs import fullchain.pem privkey.pem\n  slipway certs import www.example.com.pfx < password",
+		Example: "  slipway rack certs import fullchain.pem privkey.pem\n" +
+			"  slipway rack certs import www.example.com.pfx < password",
 		Run: func(ctx context.Context, args []string) error {
 			s.Quiet = id
 			if chain != "" {
@@ -255,7 +256,7 @@ func (s CLI) renewCertificates(ctx context.Context, ids []string) error {
 	}
 	for _, id := range ids {
 		err := s.Step("Requesting certificate "+shell.OneLine(id), func() (string, error) {
-			return "see: slipway certs", rack.RenewCertificate(ctx, certificateID(id))
+			return "see: slipway rack certs", rack.RenewCertificate(ctx, certificateID(id))
 		})
 		if err != nil {
 			return err

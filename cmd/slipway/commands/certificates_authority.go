@@ -14,10 +14,10 @@ func (s CLI) issuerCommand() *cobra.Command {
 		Use: "authority", Short: "Choose the ACME CA that issues the certificates", Run: s.showIssuer,
 		Long: "Show the certificate authority (CA) that issues the certificates for your apps'\n" +
 			"domains. You can use any CA that supports ACME, such as Let's Encrypt.",
-		Example: "  slipway certs authority\n  slipway certs authority set --email ops@example.com",
+		Example: "  slipway rack certs authority\n  slipway rack certs authority set --email ops@example.com",
 	})
 	c.AddCommand(s.setIssuerCommand(), s.NewCommand(shell.Command{
-		Use: "remove", Short: "Stop requesting certificates", Example: "  slipway certs authority remove",
+		Use: "remove", Short: "Stop requesting certificates", Example: "  slipway rack certs authority remove",
 		Loss: shell.Loses("The rack forgets the ACME CA, and renews no certificate any more."),
 		Long: "Stop requesting and renewing certificates. Existing certificates stay in use\n" +
 			"until they expire.",
@@ -64,9 +64,9 @@ func (s CLI) setIssuerCommand() *cobra.Command {
 			"Some CAs require external account binding (EAB), which uses a key ID and a key.\n" +
 			"Pass the ID with --key-id. You are prompted for the key, or it is read from\n" +
 			"standard input.",
-		Example: "  slipway certs authority set --email ops@example.com\n" +
-			"  slipway certs authority set --directory staging\n" +
-			"  slipway certs authority set --directory https://acme.example.com/directory --key-id K1 < key",
+		Example: "  slipway rack certs authority set --email ops@example.com\n" +
+			"  slipway rack certs authority set --directory staging\n" +
+			"  slipway rack certs authority set --directory https://acme.example.com/directory --key-id K1 < key",
 	})
 	flags := c.Flags()
 	flags.StringVar(&given.Directory, "directory", "",
@@ -127,7 +127,7 @@ func (s CLI) setIssuer(
 		return err
 	}
 	if old.Directory != "" && old.Directory != next.Directory {
-		s.Say("The rack replaces the certificates of the old CA; see: slipway certs")
+		s.Say("The rack replaces the certificates of the old CA; see: slipway rack certs")
 	}
 	return s.Print(next, shell.Nothing)
 }

@@ -22,11 +22,11 @@ func (s CLI) dnsCommand() *cobra.Command {
 			"certificates such as *.example.com, because the CA checks a DNS record before\n" +
 			"it issues one (the dns-01 challenge). The rack creates that record and removes\n" +
 			"it afterwards.",
-		Example: "  slipway certs dns\n  slipway certs dns set cloudflare cloudflare.env",
+		Example: "  slipway rack certs dns\n  slipway rack certs dns set cloudflare cloudflare.env",
 	})
 	c.AddCommand(
 		s.NewCommand(shell.Command{
-			Use: "list", Short: "List DNS providers", Run: list, Example: "  slipway certs dns list",
+			Use: "list", Short: "List DNS providers", Run: list, Example: "  slipway rack certs dns list",
 			Long: "List the rack's DNS providers and the names of their variables. The values are\n" +
 				"never shown.",
 		}),
@@ -34,7 +34,7 @@ func (s CLI) dnsCommand() *cobra.Command {
 		s.NewCommand(shell.Command{
 			Use: "remove PROVIDER", Short: "Forget a DNS provider", Args: shell.Between(1, 1),
 			Loss:    shell.Loses("The rack forgets the login for %s, and renews no certificate that needs it."),
-			Example: "  slipway certs dns remove cloudflare",
+			Example: "  slipway rack certs dns remove cloudflare",
 			Long: "Remove a DNS provider and its credentials from the rack. Existing certificates\n" +
 				"stay in use until they expire.",
 			Run: func(ctx context.Context, args []string) error {
@@ -96,8 +96,8 @@ func (s CLI) setProviderCommand() *cobra.Command {
 			"                the record's value\n\n" +
 			"If you use several providers, pass --domain to say which domains each one\n" +
 			"manages.",
-		Example: "  slipway certs dns set cloudflare cloudflare.env\n" +
-			"  slipway certs dns set hetzner --domain example.com < hetzner.env",
+		Example: "  slipway rack certs dns set cloudflare cloudflare.env\n" +
+			"  slipway rack certs dns set hetzner --domain example.com < hetzner.env",
 		Run: func(ctx context.Context, args []string) error { return s.setProvider(ctx, args, domains) },
 	})
 	c.Flags().StringSliceVar(&domains, "domain", nil, "domain that this provider manages, including its subdomains")
@@ -124,7 +124,7 @@ func (s CLI) setProvider(ctx context.Context, args, domains []string) error {
 	var p api.DNSProvider
 	err = s.Step("Setting "+shell.OneLine(args[0]), func() (string, error) {
 		p, err = rack.SetDNSProvider(ctx, args[0], domains, variables)
-		return "see: slipway certs", err
+		return "see: slipway rack certs", err
 	})
 	if err != nil {
 		return err

@@ -95,7 +95,7 @@ func (s CLI) publishConsole(ctx context.Context, what, name string) error {
 		return err
 	}
 	if name != "" {
-		s.Say("Browsers trust it once it has a certificate from a CA, or an imported one; see: slipway certs")
+		s.Say("Browsers trust it once it has a certificate from a CA, or an imported one; see: slipway rack certs")
 	}
 	return s.Print(map[string]string{"url": info.Console}, shell.Nothing)
 }

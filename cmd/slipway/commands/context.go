@@ -44,7 +44,7 @@ func (s CLI) currentContext() error {
 	}
 	rack, ok := conf.Racks[conf.Current]
 	if !ok {
-		return shell.Usage("no rack is chosen; run: slipway login ADDRESS, or: slipway switch NAME")
+		return shell.Usage("no rack is chosen; run: slipway login ADDRESS, or: slipway context use NAME")
 	}
 	return s.Print(contextRow{Name: conf.Current, Addr: rack.Addr, Current: true}, func() error {
 		return s.Println(conf.Current)

@@ -29,7 +29,8 @@ func (s CLI) cpCommand() *cobra.Command {
 		Long: "Copy a file or directory between this machine and a running process. If TARGET\n" +
 			"ends with a slash, the source is copied into that directory. Otherwise TARGET\n" +
 			"is the name of the copy.",
-		Example: "  slipway cp seed.sql web:/tmp/\n  slipway cp pabcdefghij:/var/log/app.log .", Args: shell.Between(2, 2),
+		Example: "  slipway ps cp seed.sql web:/tmp/\n" +
+			"  slipway ps cp pabcdefghij:/var/log/app.log .", Args: shell.Between(2, 2),
 		Run: func(ctx context.Context, args []string) error {
 			from, remoteFrom := parsePlace(args[0])
 			to, remoteTo := parsePlace(args[1])

@@ -19,12 +19,12 @@ func (s CLI) drainsCommand() *cobra.Command {
 		Long: "List the log drains. A log drain sends apps' logs to a syslog server or a\n" +
 			"logging service. While the target is unreachable, the logs are queued on the\n" +
 			"nodes. Passwords and tokens are never shown.",
-		Example: "  slipway drains add syslog+tls://logs.example.com:6514\n  slipway drains\n" +
-			"  slipway drains test logs-example-com",
+		Example: "  slipway rack drains add syslog+tls://logs.example.com:6514\n  slipway rack drains\n" +
+			"  slipway rack drains test logs-example-com",
 	})
 	c.AddCommand(
 		s.NewCommand(shell.Command{
-			Use: "list", Short: "List log drains", Run: s.listDrains, Example: "  slipway drains list --json",
+			Use: "list", Short: "List log drains", Run: s.listDrains, Example: "  slipway rack drains list --json",
 			Long: "List the log drains. The columns show how much each drain has sent since the\n" +
 				"nodes' agents started, how much is queued, and how much was dropped. If only\n" +
 				"some nodes have a problem, those nodes get their own rows.",
@@ -33,12 +33,12 @@ func (s CLI) drainsCommand() *cobra.Command {
 		s.NewCommand(shell.Command{
 			Use: "remove NAME", Short: "Remove a log drain", Args: shell.Between(1, 1),
 			Loss:  shell.Loses("The rack forgets log drain %s with its login. Lines that wait for it are not sent."),
-			Names: shell.DrainNames, Example: "  slipway drains remove logs-example-com",
+			Names: shell.DrainNames, Example: "  slipway rack drains remove logs-example-com",
 			Long: "Remove a log drain. Log lines that are still queued for it are not sent.", Run: s.removeDrain,
 		}),
 		s.NewCommand(shell.Command{
 			Use: "test NAME", Short: "Send a test log line from every node", Args: shell.Between(1, 1),
-			Names: shell.DrainNames, Example: "  slipway drains test logs-example-com",
+			Names: shell.DrainNames, Example: "  slipway rack drains test logs-example-com",
 			Long: "Send a test log line from every node to a log drain's target, and report any\n" +
 				"errors. Syslog servers do not acknowledge messages, so check on the server that\n" +
 				"the line arrived.",
@@ -71,9 +71,9 @@ func (s CLI) addDrainCommand() *cobra.Command {
 			"--header without a value, the value is also read from standard input.\n\n" +
 			"If a log drain with the same name exists, it is replaced, and the new drain\n" +
 			"continues where the old one left off.",
-		Example: "  slipway drains add syslog+tls://logs.example.com:6514 -a shop\n" +
-			"  slipway drains add https://http-intake.logs.datadoghq.com/api/v2/logs --header DD-API-KEY < key\n" +
-			"  slipway drains add https://loki.example.com/loki/api/v1/push --name loki",
+		Example: "  slipway rack drains add syslog+tls://logs.example.com:6514 -a shop\n" +
+			"  slipway rack drains add https://http-intake.logs.datadoghq.com/api/v2/logs --header DD-API-KEY < key\n" +
+			"  slipway rack drains add https://loki.example.com/loki/api/v1/push --name loki",
 		Run: func(ctx context.Context, args []string) error {
 			return s.addDrain(ctx, args[0], name, headers, roots, own, info)
 		},

@@ -82,7 +82,7 @@ func (s CLI) envSetCommand(release *string) *cobra.Command {
 			"variables, pass --release.\n\n" +
 			"A value can refer to a secret that is stored elsewhere. With a value such as\n" +
 			"@ssm:/slipway/shop/password or @secret:slipway/shop/db#password, the secret\n" +
-			"stays in the AWS account that `slipway aws` shows, and processes receive it\n" +
+			"stays in the AWS account that `slipway rack aws` shows, and processes receive it\n" +
 			"when they start. @shared:NAME and @store:STORE/PATH refer to values that\n" +
 			"several apps share; see `slipway env shared`.\n\n" +
 			"If two people change variables at the same time, both changes are kept. To have\n" +

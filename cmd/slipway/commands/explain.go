@@ -17,7 +17,7 @@ func (s CLI) explainCommand() *cobra.Command {
 		Long: "Find out where one more copy of a service could run. You see how many nodes\n" +
 			"each placement rule excludes and why, the scores of the best remaining nodes,\n" +
 			"and how many more copies would fit.",
-		Example: "  slipway explain web\n  slipway explain web -a hello --json", Args: shell.Between(1, 1),
+		Example: "  slipway nodes explain web\n  slipway nodes explain web -a hello --json", Args: shell.Between(1, 1),
 		Run: func(ctx context.Context, args []string) error {
 			rack, app, err := s.Open(ctx)
 			if err != nil {

@@ -32,7 +32,7 @@ func (s CLI) imagesCommand() *cobra.Command {
 		Long: "List the images in the rack that are shared by all apps. Builds (FROM) and\n" +
 			"services (`image`) look here before they try any other registry, so these\n" +
 			"images work without internet access.",
-		Example: "  slipway images\n  slipway images push golang:1.26",
+		Example: "  slipway rack images\n  slipway rack images push golang:1.26",
 	})
 	name := ""
 	push := s.NewCommand(shell.Command{
@@ -44,14 +44,15 @@ func (s CLI) imagesCommand() *cobra.Command {
 			"Podman has on this machine.\n\n" +
 			"An existing image with the same name is replaced. Running processes are not\n" +
 			"affected.",
-		Example: "  slipway images push golang:1.26\n  slipway images push base.tar --name shop-base:2\n  slipway images push - < node.tar",
-		Run:     func(ctx context.Context, args []string) error { return s.pushImage(ctx, args[0], name) },
+		Example: "  slipway rack images push golang:1.26\n  slipway rack images push base.tar --name shop-base:2\n" +
+			"  slipway rack images push - < node.tar",
+		Run: func(ctx context.Context, args []string) error { return s.pushImage(ctx, args[0], name) },
 	})
 	push.Flags().StringVar(&name, "name", "", "name of the image in the rack (default: the names in the file)")
 	c.AddCommand(push,
 		s.NewCommand(shell.Command{Use: "list", Short: "List images",
 			Long:    "List the images in the rack that are shared by all apps.",
-			Example: "  slipway images list", Run: list}))
+			Example: "  slipway rack images list", Run: list}))
 	return c
 }
 
@@ -143,7 +144,7 @@ func (s CLI) openImage(ctx context.Context, from string) (archive *os.File, done
 		}
 	} else if shell.Terminal(s.In) != nil {
 		return nil, nil,
-			shell.Usage("standard input is a terminal; pipe an image in: docker save NAME | slipway images push -")
+			shell.Usage("standard input is a terminal; pipe an image in: docker save NAME | slipway rack images push -")
 	}
 	// A temporary file is needed because the names are at the end of the archive, but decide where it is pushed.
 	f, err := os.CreateTemp("", "slipway-image-*")

@@ -32,7 +32,7 @@ func (p *importPlan) planData(m *manifest.Manifest) {
 	for i := range m.Services {
 		if spec := &m.Services[i].Spec; len(spec.Volumes) > 0 {
 			p.skip("files of service "+string(spec.Name),
-				"the archive does not have its volumes, so they begin empty; to fill them: slipway cp")
+				"the archive does not have its volumes, so they begin empty; to fill them: slipway ps cp")
 		}
 	}
 }

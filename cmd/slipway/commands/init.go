@@ -134,7 +134,7 @@ func (s CLI) init(ctx context.Context, r source.Request, program string, checks 
 func noManifest(root *os.Root) error {
 	for _, name := range manifest.FileNames() {
 		if _, err := root.Lstat(name); err == nil {
-			return api.Errorf(api.CodeConflict, "there is a %s already; to check it, run: slipway validate", name)
+			return api.Errorf(api.CodeConflict, "there is a %s already; to check it, run: slipway apps validate", name)
 		}
 	}
 	return nil

@@ -25,12 +25,12 @@ func (s CLI) loginCommand() *cobra.Command {
 			"this machine, and later commands use them.\n\n" +
 			"If the rack has a login provider (single sign-on), you approve the login in a\n" +
 			"browser. Otherwise you are prompted for a token, which an admin creates with\n" +
-			"`slipway tokens create`. Without a terminal, the token is read from standard\n" +
-			"input, which keeps it out of your shell history.\n\n" +
+			"`slipway rack tokens create`. Without a terminal, the token is read from\n" +
+			"standard input, which keeps it out of your shell history.\n\n" +
 			"--ca is the certificate that identifies the rack. It is not secret: copy it\n" +
 			"from /var/lib/slipway/server/machine/trust.pem on any server. If an admin\n" +
-			"invites you with `slipway tokens invite`, the invitation shows a login command\n" +
-			"with everything filled in.",
+			"invites you with `slipway rack tokens invite`, the invitation shows a login\n" +
+			"command with everything filled in.",
 		Example: "  slipway login rack.example.com:7420 --ca ca.crt\n  slipway login rack.example.com:7420 --ca ca.crt < token",
 		Args:    shell.Between(1, 1),
 		Run: func(ctx context.Context, args []string) error {
@@ -134,7 +134,7 @@ func tokenIn(input string) (string, error) {
 	}
 	if text == "" || strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		return "", shell.Usage("that is not one token; a token is a single word that begins with slip_, " +
-			"and an admin creates it with: slipway tokens create NAME --role ROLE")
+			"and an admin creates it with: slipway rack tokens create NAME --role ROLE")
 	}
 	return text, nil
 }

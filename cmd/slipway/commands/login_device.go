@@ -75,7 +75,7 @@ func (s CLI) endLogin(ctx context.Context, target client.Context) {
 		err = rack.SignOut(ctx)
 	}
 	if err != nil && api.CodeOf(err) != api.CodeDenied {
-		fmt.Fprintf(s.Err, "WARNING: the login may still be valid: %s; an admin ends it with: slipway tokens remove %s\n",
+		fmt.Fprintf(s.Err, "WARNING: the login may still be valid: %s; an admin ends it with: slipway rack tokens remove %s\n",
 			shell.OneLine(err.Error()), shell.OneLine(target.Person))
 		return
 	}

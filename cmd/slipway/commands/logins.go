@@ -20,18 +20,19 @@ func (s CLI) loginsCommand() *cobra.Command {
 		Use: "logins", Short: "Manage single sign-on for people and CI jobs",
 		Long: "Show the rack's OpenID Connect provider, the audience that CI jobs must use,\n" +
 			"and the people who have logged in. With a provider, people and CI jobs can log\n" +
-			"in without a static token. Use `slipway logins rules` to decide who gets which\n" +
-			"role.",
-		Example: "  slipway logins\n  slipway logins rules set ops --group ops --role admin\n  slipway logins remove ann@example.com",
-		Run:     func(ctx context.Context, _ []string) error { return s.showLogins(ctx) },
+			"in without a static token. Use `slipway rack logins rules` to decide who gets\n" +
+			"which role.",
+		Example: "  slipway rack logins\n  slipway rack logins rules set ops --group ops --role admin\n" +
+			"  slipway rack logins remove ann@example.com",
+		Run: func(ctx context.Context, _ []string) error { return s.showLogins(ctx) },
 	})
 	c.AddCommand(s.loginProviderCommand(), s.loginRulesCommand(),
 		s.removePersonCommand(),
 		s.NewCommand(shell.Command{
 			Use: "admit PERSON", Short: "Allow a removed person to log in again", Args: shell.Between(1, 1),
-			Long: "Undo `slipway logins remove`. The person then has to log in again, and needs a\n" +
-				"rule that gives them a role.",
-			Example: "  slipway logins admit ann@example.com",
+			Long: "Undo `slipway rack logins remove`. The person then has to log in again, and\n" +
+				"needs a rule that gives them a role.",
+			Example: "  slipway rack logins admit ann@example.com",
 			Run: func(ctx context.Context, args []string) error {
 				return s.changeLogins(ctx, "Admitting", "admitted", args[0], (*client.Client).AdmitPerson)
 			},
@@ -45,12 +46,12 @@ func (s CLI) removePersonCommand() *cobra.Command {
 		Use: "remove PERSON", Short: "Remove a person's logins, tokens and pending approvals",
 		Args: shell.Between(1, 1),
 		Long: "Log a person out of every browser and CLI, and refuse their new logins until\n" +
-			"you run `slipway logins admit`. Their open shells and other streams are closed\n" +
-			"within seconds.\n\n" +
+			"you run `slipway rack logins admit`. Their open shells and other streams are\n" +
+			"closed within seconds.\n\n" +
 			"The static token with the person's name is revoked. So are the tokens that it\n" +
 			"created, because the person has seen their secrets. The person's open proposals\n" +
 			"are rejected, and proposals that they approved need a new approval.",
-		Example: "  slipway logins remove ann@example.com\n  slipway logins remove bob@example.com --block",
+		Example: "  slipway rack logins remove ann@example.com\n  slipway rack logins remove bob@example.com --block",
 		Loss: func(ctx context.Context, args []string) (string, error) {
 			known, err := s.tokensKnownTo(ctx, args[0])
 			return "All logins, open shells and approvals of " + args[0] + " end, and new ones are refused. Tokens that are " +
@@ -152,13 +153,13 @@ func (s CLI) showLogins(ctx context.Context) error {
 
 func (s CLI) loginProviderCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
-		Use: "provider", Short: "Show, set and remove the OpenID Connect provider", Example: "  slipway logins provider",
+		Use: "provider", Short: "Show, set and remove the OpenID Connect provider", Example: "  slipway rack logins provider",
 		Long: "Show the provider that people log in through, and who has logged in. This is\n" +
-			"the same as `slipway logins`.",
+			"the same as `slipway rack logins`.",
 		Run: func(ctx context.Context, _ []string) error { return s.showLogins(ctx) },
 	})
 	c.AddCommand(s.setLoginProviderCommand(), s.NewCommand(shell.Command{
-		Use: "remove", Short: "Remove the provider", Example: "  slipway logins provider remove",
+		Use: "remove", Short: "Remove the provider", Example: "  slipway rack logins provider remove",
 		Loss: shell.Loses("The rack forgets the provider, its secret and the rules for subjects. All people are logged out."),
 		Long: "Remove the provider and log out everyone who logged in through it. Rules that\n" +
 			"match a subject are removed too.",
@@ -180,7 +181,7 @@ func (s CLI) setLoginProviderCommand() *cobra.Command {
 			"CONSOLE/console/login/callback. The client secret is read from standard input.\n\n" +
 			"Changing the issuer or the client logs out everyone who logged in through the\n" +
 			"provider.",
-		Example: "  slipway logins provider set https://id.example.com --client-id slipway --scope email,groups < secret",
+		Example: "  slipway rack logins provider set https://id.example.com --client-id slipway --scope email,groups < secret",
 		Run: func(ctx context.Context, args []string) error {
 			p.Issuer = args[0]
 			if p.ClientID == "" {
@@ -242,6 +243,6 @@ func (s CLI) setLoginProvider(ctx context.Context, p api.LoginProvider) error {
 	if slices.Contains(p.Scopes, "offline_access") && !strings.Contains(p.Parameters, "prompt=") {
 		s.Say("Many providers give a refresh token only with --param prompt=consent. Entra needs none.")
 	}
-	s.Say("Nobody gets in without a rule; see: slipway logins rules")
+	s.Say("Nobody gets in without a rule; see: slipway rack logins rules")
 	return s.Print(p, shell.Nothing)
 }

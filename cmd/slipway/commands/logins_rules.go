@@ -16,7 +16,7 @@ func (s CLI) loginRulesCommand() *cobra.Command {
 		Long: "List the rules that assign roles to people and CI jobs. If several rules match,\n" +
 			"the highest role that they grant for each app applies. Anyone who matches no\n" +
 			"rule cannot log in.",
-		Example: "  slipway logins rules",
+		Example: "  slipway rack logins rules",
 		Run:     func(ctx context.Context, _ []string) error { return s.listLoginRules(ctx) },
 	})
 	c.AddCommand(s.setLoginRuleCommand(), s.NewCommand(shell.Command{
@@ -24,7 +24,7 @@ func (s CLI) loginRulesCommand() *cobra.Command {
 		Loss: shell.Loses("People and jobs lose at once what rule %s has given them."),
 		Long: "Remove a rule. People and CI jobs immediately lose the access that the rule\n" +
 			"gave them.",
-		Example: "  slipway logins rules remove ops",
+		Example: "  slipway rack logins rules remove ops",
 		Run: func(ctx context.Context, args []string) error {
 			return s.changeLogins(ctx, "Removing rule", "removed", args[0], (*client.Client).RemoveLoginRule)
 		},
@@ -48,9 +48,9 @@ func (s CLI) setLoginRuleCommand() *cobra.Command {
 			"address at a domain, to one person (a subject), or to a repository's CI jobs.\n\n" +
 			"A rule with the same name is replaced. The rule takes effect immediately, even\n" +
 			"for people who are already logged in.",
-		Example: "  slipway logins rules set ops --group ops --role admin\n" +
-			"  slipway logins rules set staff --domain example.com --role viewer\n" +
-			"  slipway logins rules set ci --github 123456 --branch main --role deployer --app hello",
+		Example: "  slipway rack logins rules set ops --group ops --role admin\n" +
+			"  slipway rack logins rules set staff --domain example.com --role viewer\n" +
+			"  slipway rack logins rules set ci --github 123456 --branch main --role deployer --app hello",
 		Run: func(ctx context.Context, args []string) error {
 			r, err := f.read(args[0])
 			if err != nil {
@@ -60,7 +60,7 @@ func (s CLI) setLoginRuleCommand() *cobra.Command {
 		},
 	})
 	flags := c.Flags()
-	flags.StringVar(&f.rule.Role, "role", "", "role to assign, as for slipway tokens create")
+	flags.StringVar(&f.rule.Role, "role", "", "role to assign, as for slipway rack tokens create")
 	flags.StringArrayVarP(&f.apps, "app", "a", nil, "limit the role to this app; may be repeated (default: all apps)")
 	flags.StringArrayVar(&f.teams, "team", nil, "limit the role to this team's apps; may be repeated")
 	flags.StringVar(&f.rule.Group, "group", "", "match the members of this group at the provider")
@@ -100,7 +100,7 @@ func (f *ruleFlags) read(name string) (api.LoginRule, error) {
 	}
 	switch {
 	case r.Role == "":
-		return r, shell.Usage("--role is missing; the roles are those of: slipway tokens create --help")
+		return r, shell.Usage("--role is missing; the roles are those of: slipway rack tokens create --help")
 	case f.github != "" && f.gitlab != "":
 		return r, shell.Usage("a rule is for --github or for --gitlab; set one for each")
 	case f.github != "":

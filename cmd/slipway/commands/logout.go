@@ -16,8 +16,8 @@ func (s CLI) logoutCommand() *cobra.Command {
 			"machine.\n\n" +
 			"If you logged in through a login provider, that login is revoked. A static\n" +
 			"token stays valid until it expires or an admin removes it with\n" +
-			"`slipway tokens remove`.",
-		Example: "  slipway logout\n  slipway logout staging",
+			"`slipway rack tokens remove`.",
+		Example: "  slipway context logout\n  slipway context logout staging",
 		Run:     func(ctx context.Context, args []string) error { return s.logout(ctx, shell.First(args)) },
 	})
 }
@@ -37,7 +37,7 @@ func (s CLI) logout(ctx context.Context, name string) error {
 	}
 	if name == "" {
 		return shell.Usage("the rack and its token come from SLIPWAY_ADDR and SLIPWAY_TOKEN; unset them, " +
-			"or name a saved rack: slipway logout RACK")
+			"or name a saved rack: slipway context logout RACK")
 	}
 	if err := s.removeContext(name); err != nil {
 		return err
@@ -46,7 +46,7 @@ func (s CLI) logout(ctx context.Context, name string) error {
 		s.endLogin(ctx, target)
 		return nil
 	}
-	s.Say("Its token stays valid; to end that, an admin runs: slipway tokens remove NAME")
+	s.Say("Its token stays valid; to end that, an admin runs: slipway rack tokens remove NAME")
 	return nil
 }
 

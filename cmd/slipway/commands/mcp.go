@@ -17,7 +17,7 @@ func (s CLI) mcpCommand() *cobra.Command {
 			"propose changes. The agent cannot approve changes or read the values of\n" +
 			"environment variables.\n\n" +
 			"Give the agent its own token with the proposer role.",
-		Example: "  slipway mcp",
+		Example: "  slipway rack mcp",
 		Run: func(ctx context.Context, _ []string) error {
 			rack, err := s.Connect(ctx)
 			if err != nil {

@@ -119,7 +119,7 @@ func (g graphs) service(ctx context.Context, service string) error {
 			return err
 		}
 		if !slices.ContainsFunc(services, func(i api.ServiceInfo) bool { return string(i.Name) == service }) {
-			return api.Errorf(api.CodeNotFound, "app %s has no service %q; see: slipway services -a %s", g.app, service, g.app)
+			return api.Errorf(api.CodeNotFound, "app %s has no service %q; see: slipway ps services -a %s", g.app, service, g.app)
 		}
 		selected = append(selected, fmt.Sprintf("service=%q", service))
 	}

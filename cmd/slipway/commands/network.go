@@ -25,7 +25,7 @@ func (s CLI) networkCommand() *cobra.Command {
 			"one app.\n\n" +
 			"PASSED and REFUSED count both connections and requests that go through the\n" +
 			"routers.",
-		Example: "  slipway network\n  slipway network -a shop --json",
+		Example: "  slipway apps network\n  slipway apps network -a shop --json",
 		Run:     func(ctx context.Context, _ []string) error { return s.showNetwork(ctx) },
 	})
 	c.AddCommand(
@@ -36,14 +36,15 @@ func (s CLI) networkCommand() *cobra.Command {
 				"connections from other apps are cut. Apps that link a shared resource can still\n" +
 				"reach it.\n\n" +
 				"The command exits when every node is enforcing the change.",
-			Example: "  slipway network close billing\n  slipway network close --all\n  slipway network close shop-test --outgoing",
+			Example: "  slipway apps network close billing\n  slipway apps network close --all\n" +
+				"  slipway apps network close shop-test --outgoing",
 		}),
 		s.closeCommand(false, shell.Command{
 			Use: "open [APP...]", Short: "Reopen apps, or the rack, after an admin closed them",
-			Long: "Undo `slipway network close`. A service that has an `allow` list stays closed,\n" +
-				"and every app stays closed while the whole rack is closed. --all reopens the\n" +
-				"rack, but not the apps that were closed individually.",
-			Example: "  slipway network open billing\n  slipway network open shop-test --outgoing",
+			Long: "Undo `slipway apps network close`. A service that has an `allow` list stays\n" +
+				"closed, and every app stays closed while the whole rack is closed. --all reopens\n" +
+				"the rack, but not the apps that were closed individually.",
+			Example: "  slipway apps network open billing\n  slipway apps network open shop-test --outgoing",
 		}))
 	return c
 }
@@ -103,11 +104,11 @@ func (s CLI) closeNetwork(ctx context.Context, rack *client.Client, apps []strin
 func (s CLI) noteClosed(n *api.Network, apps []string, outgoing, closed bool) {
 	named := func(app api.AppName) bool { return len(apps) == 0 || slices.Contains(apps, string(app)) }
 	if !closed && !outgoing && slices.ContainsFunc(n.Rules, func(r api.AllowRule) bool { return named(r.App) }) {
-		s.Say("note: some services are still closed; see: slipway network")
+		s.Say("note: some services are still closed; see: slipway apps network")
 	}
 	for _, c := range n.Calls {
 		if closed && c.Passed > 0 && c.Refusal != "" && (outgoing && named(c.FromApp) || !outgoing && named(c.App)) {
-			s.Say("note: %s has called %s, and is refused now; see: slipway network", caller(c.FromApp, c.FromService),
+			s.Say("note: %s has called %s, and is refused now; see: slipway apps network", caller(c.FromApp, c.FromService),
 				caller(c.App, c.Service))
 		}
 	}

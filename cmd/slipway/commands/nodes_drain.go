@@ -241,7 +241,7 @@ func (s CLI) printDrainPlan(ctx context.Context, rack *client.Client, n api.Node
 		s.Say("%s will be down for a while.", shell.Count(len(gone), "service"))
 	}
 	if stuck > 0 {
-		s.Say("%s no room elsewhere; to see why, run: slipway what-if node drain %s", copiesHave(stuck), n.ID)
+		s.Say("%s no room elsewhere; to see why, run: slipway rack what-if node drain %s", copiesHave(stuck), n.ID)
 	}
 	return nil
 }

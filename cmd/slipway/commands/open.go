@@ -109,11 +109,11 @@ func serviceToOpen(
 	}
 	i := slices.Index(names, string(name))
 	if i < 0 {
-		return none, api.NotFoundSee("service", string(name), names, "slipway services -a "+string(app))
+		return none, api.NotFoundSee("service", string(name), names, "slipway ps services -a "+string(app))
 	}
 	if all[i].URL == "" {
 		return none, api.Errorf(api.CodeConflict,
-			"service %s has no URL, because it is internal or has no HTTP port; to reach it, see: slipway proxy --help", name)
+			"service %s has no URL, because it is internal or has no HTTP port; to reach it, see: slipway ps proxy --help", name)
 	}
 	return all[i], nil
 }

@@ -24,11 +24,11 @@ func (s CLI) operationsCommand() *cobra.Command {
 			"them.\n\n" +
 			"The list covers the whole rack, whichever directory you run the command in.\n" +
 			"Pass -a to list only one app's operations.",
-		Example: "  slipway operations\n  slipway operations --all -a shop",
+		Example: "  slipway apps operations\n  slipway apps operations --all -a shop",
 		Run:     func(ctx context.Context, _ []string) error { return s.listOperations(ctx, all) },
 	}
 	c := s.NewCommand(list)
-	list.Use, list.Short, list.Example = "list", "List operations", "  slipway operations list --all"
+	list.Use, list.Short, list.Example = "list", "List operations", "  slipway apps operations list --all"
 	sub := s.NewCommand(list)
 	for _, one := range []*cobra.Command{c, sub} {
 		one.Flags().BoolVar(&all, "all", false, "include operations that finished in the last day")
@@ -38,7 +38,7 @@ func (s CLI) operationsCommand() *cobra.Command {
 			Use: "watch ID", Short: "Follow an operation until it finishes", Args: shell.Between(1, 1),
 			Long: "Follow an operation until it finishes. The exit code is 0 only if the operation\n" +
 				"succeeded.",
-			Example: "  slipway operations watch OABCDEFGHIJ", Run: s.withOperation(s.watchOperation),
+			Example: "  slipway apps operations watch OABCDEFGHIJ", Run: s.withOperation(s.watchOperation),
 		}),
 		s.NewCommand(shell.Command{
 			Use: "cancel ID", Short: "Cancel an operation and undo its changes", Args: shell.Between(1, 1),
@@ -47,8 +47,8 @@ func (s CLI) operationsCommand() *cobra.Command {
 				"back, a clone is removed, a password rotation keeps the old password, and a\n" +
 				"drained node accepts processes again.\n\n" +
 				"Once the new data is in use, it is too late to cancel. Use\n" +
-				"`slipway volumes revert` instead.",
-			Example: "  slipway operations cancel OABCDEFGHIJ", Run: s.withOperation(s.cancelOperation),
+				"`slipway backups undo` instead.",
+			Example: "  slipway apps operations cancel OABCDEFGHIJ", Run: s.withOperation(s.cancelOperation),
 		}),
 	)
 	return c

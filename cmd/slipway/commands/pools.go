@@ -19,14 +19,15 @@ func (s CLI) poolsCommand() *cobra.Command {
 	list := func(ctx context.Context, _ []string) error { return s.listPools(ctx) }
 	c := s.NewCommand(shell.Command{
 		Use: "pools", Short: "List node pools, and configure placement and autoscaling", Run: list,
-		Example: "  slipway pools\n  slipway pools set front --strategy spread\n  slipway pools set front --min 1 --max 5",
+		Example: "  slipway rack pools\n  slipway rack pools set front --strategy spread\n" +
+			"  slipway rack pools set front --min 1 --max 5",
 		Long: "List the pools. A pool is a named group of nodes that a service can ask to run\n" +
 			"in. If the rack adds and removes a pool's machines automatically, the list\n" +
 			"shows what the rack will do next, and why.",
 	})
 	c.AddCommand(
 		s.NewCommand(shell.Command{Use: "list", Short: "List pools", Long: "List the pools.",
-			Example: "  slipway pools list", Run: list}),
+			Example: "  slipway rack pools list", Run: list}),
 		s.setPoolCommand(),
 	)
 	return c
@@ -60,15 +61,15 @@ func (s CLI) setPoolCommand() *cobra.Command {
 			"are:\n\n" +
 			"  command  your own program on the servers\n" +
 			"  webhook  an HTTPS endpoint\n" +
-			"  aws      an Auto Scaling group in the account that `slipway aws` shows\n" +
+			"  aws      an Auto Scaling group in the account that `slipway rack aws` shows\n" +
 			"  none     you add and remove machines yourself\n\n" +
 			"With --target-groups, AWS load balancers send requests to the pool's ready\n" +
 			"nodes.",
-		Example: "  slipway pools set front --strategy spread\n" +
-			"  slipway pools set front --min 1 --max 5 --provider command --program /etc/slipway/pools/cloud\n" +
-			"  slipway pools set front --min 1 --max 5 --provider aws --group slipway-front\n" +
-			"  slipway pools set front --headroom 20 --idle 30m --price 48.50\n" +
-			"  slipway pools set front --target-groups ARN",
+		Example: "  slipway rack pools set front --strategy spread\n" +
+			"  slipway rack pools set front --min 1 --max 5 --provider command --program /etc/slipway/pools/cloud\n" +
+			"  slipway rack pools set front --min 1 --max 5 --provider aws --group slipway-front\n" +
+			"  slipway rack pools set front --headroom 20 --idle 30m --price 48.50\n" +
+			"  slipway rack pools set front --target-groups ARN",
 		Run: func(ctx context.Context, args []string) error { return s.setPool(ctx, api.PoolName(args[0]), f) },
 	})
 	f.changed = func(flag string) bool { return c.Flags().Changed(flag) }

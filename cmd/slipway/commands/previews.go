@@ -20,13 +20,13 @@ func (s CLI) previewsCommand() *cobra.Command {
 		Long: "List the app's pull requests and their previews. A preview is a separate app\n" +
 			"that runs a pull request's code.\n\n" +
 			"To use previews, connect the app to a repository with `slipway git connect`,\n" +
-			"then run `slipway previews enable`.",
-		Example: "  slipway previews enable -a shop\n  slipway previews -a shop",
+			"then run `slipway git previews enable`.",
+		Example: "  slipway git previews enable -a shop\n  slipway git previews -a shop",
 	})
 	c.AddCommand(s.enablePreviewsCommand(),
 		s.NewCommand(shell.Command{
 			Use: "disable", Short: "Remove all previews and stop creating new ones",
-			Example: "  slipway previews disable -a shop",
+			Example: "  slipway git previews disable -a shop",
 			Loss:    s.appLoses("loses all its previews, with their data, settings and variables."),
 			Long: "Turn previews off for an app. This removes the existing previews, along with\n" +
 				"the preview settings and variables.",
@@ -39,7 +39,7 @@ func (s CLI) previewsCommand() *cobra.Command {
 			Long: "Allow a commit from a fork to run in a preview. Review the code first, because\n" +
 				"it will run on your rack. PULL is the pull request's number, and COMMIT is the\n" +
 				"full commit hash. Each new commit needs its own approval.",
-			Example: "  slipway previews approve 12 3f786850e387550fdab836ed7e6dc881de23001b -a shop",
+			Example: "  slipway git previews approve 12 3f786850e387550fdab836ed7e6dc881de23001b -a shop",
 			Run: func(ctx context.Context, args []string) error {
 				pull, err := strconv.ParseInt(args[0], 10, 32)
 				if err != nil {
@@ -66,8 +66,8 @@ func (s CLI) enablePreviewsCommand() *cobra.Command {
 			"variables that you set here, and previews of forks get only the variables\n" +
 			"listed in --forks. A changed variable reaches an existing preview with its next\n" +
 			"commit.",
-		Example: "  slipway previews enable -a shop PAYMENTS=sandbox --seed bin/seed\n" +
-			"  slipway previews enable -a shop --mask bin/mask --login --label preview",
+		Example: "  slipway git previews enable -a shop PAYMENTS=sandbox --seed bin/seed\n" +
+			"  slipway git previews enable -a shop --mask bin/mask --login --label preview",
 		Run: func(ctx context.Context, args []string) error {
 			set := map[string]string{}
 			for _, arg := range args {
@@ -131,7 +131,7 @@ func (s CLI) listPreviews(ctx context.Context, _ []string) error {
 	}
 	return s.Print(g.Pulls, func() error {
 		if g.Previews == nil {
-			s.Say("Pull requests of %s get no previews. To change that: slipway previews enable -a %[1]s", app)
+			s.Say("Pull requests of %s get no previews. To change that: slipway git previews enable -a %[1]s", app)
 		}
 		var rows [][]string
 		for _, p := range g.Pulls {

@@ -41,9 +41,10 @@ func (s CLI) newPromoteCommand() *cobra.Command {
 	p, from := PromoteFlags{}, ""
 	c := s.NewCommand(shell.Command{
 		Use: "promote [RELEASE]", Names: shell.ReleaseNames, Short: "Deploy an existing release",
-		Long: "Deploy a release that already exists, such as one created by `slipway build` or\n" +
-			"`slipway env set`. The default is the newest release. You cannot promote a\n" +
-			"release that is older than the active one; use `slipway rollback` instead.\n\n" +
+		Long: "Deploy a release that already exists, such as one created by\n" +
+			"`slipway builds create` or `slipway env set`. The default is the newest release.\n" +
+			"You cannot promote a release that is older than the active one; use\n" +
+			"`slipway rollback` instead.\n\n" +
 			"With --from, the command deploys the images that another app is running, such\n" +
 			"as your staging app, with this app's environment variables.\n\n" +
 			"If the app has gates that are not yet satisfied (see `slipway pipeline`), the\n" +

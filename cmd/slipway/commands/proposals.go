@@ -19,7 +19,8 @@ func (s CLI) proposalsCommand() *cobra.Command {
 		Use: "proposals", Short: "List, approve and reject proposals", Run: s.listProposals,
 		Long: "List the proposals: changes that are waiting for an approval or another gate.\n" +
 			"Recently closed proposals are listed too.",
-		Example: "  slipway proposals\n  slipway proposals info PABCDEFGHIJ\n  slipway proposals approve PABCDEFGHIJ",
+		Example: "  slipway pipeline proposals\n  slipway pipeline proposals info PABCDEFGHIJ\n" +
+			"  slipway pipeline proposals approve PABCDEFGHIJ",
 	})
 	reveal, flags := false, PromoteFlags{}
 	info := s.proposalCommand("info", "Show a proposal",
@@ -80,7 +81,7 @@ func (s CLI) proposalCommand(
 ) *cobra.Command {
 	return s.NewCommand(shell.Command{
 		Use: verb + " PROPOSAL", Short: short, Long: long, Args: shell.Between(1, 1),
-		Example: "  slipway proposals " + verb + " PABCDEFGHIJ",
+		Example: "  slipway pipeline proposals " + verb + " PABCDEFGHIJ",
 		Run: func(ctx context.Context, args []string) error {
 			rack, app, err := s.Open(ctx)
 			if err != nil {

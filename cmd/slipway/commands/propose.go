@@ -17,7 +17,8 @@ func (s CLI) proposeCommand() *cobra.Command {
 			"diff and a what-if analysis, and applies it once it is approved and the app's\n" +
 			"other gates are satisfied.\n\n" +
 			"For a token with the proposer role, this is the only way to change an app.",
-		Example: "  slipway propose scale web 5 --reason \"the queue grows\"\n  slipway propose promote --from staging",
+		Example: "  slipway pipeline propose scale web 5 --reason \"the queue grows\"\n" +
+			"  slipway pipeline propose promote --from staging",
 	})
 	c.RunE = help
 	var change api.ProposedChange
@@ -25,8 +26,8 @@ func (s CLI) proposeCommand() *cobra.Command {
 		sub := s.NewCommand(shell.Command{
 			Use: use, Short: short,
 			Long: short + ".\n\n" +
-				"Run `slipway proposals` to see the proposal's status.",
-			Example: "  slipway propose " + example, Args: shell.Between(least, most),
+				"Run `slipway pipeline proposals` to see the proposal's status.",
+			Example: "  slipway pipeline propose " + example, Args: shell.Between(least, most),
 			Run: func(ctx context.Context, args []string) error {
 				if err := read(ctx, args); err != nil {
 					return err

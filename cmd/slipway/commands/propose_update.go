@@ -19,7 +19,8 @@ func (s CLI) proposeUpdateCommand() *cobra.Command {
 			"it creates a proposal. Approving the proposal takes a backup and deploys the\n" +
 			"update.\n\n" +
 			"With `updates: true` in the manifest, the rack does this every night.",
-		Example: "  slipway propose update", Run: func(ctx context.Context, _ []string) error { return s.proposeUpdate(ctx) },
+		Example: "  slipway pipeline propose update",
+		Run:     func(ctx context.Context, _ []string) error { return s.proposeUpdate(ctx) },
 	})
 }
 

@@ -27,8 +27,9 @@ func (s CLI) proxyCommand() *cobra.Command {
 			"If you pass a service, each connection goes to one of its ready processes. The\n" +
 			"local port is the same as the remote port unless you set LOCAL. Use 0 to pick a\n" +
 			"free port.",
-		Example: "  slipway proxy web:3000\n  slipway proxy 15432:db:5432 0:web:3000\n  slipway proxy web.shop:3000",
-		Args:    shell.Between(1, -1),
+		Example: "  slipway ps proxy web:3000\n  slipway ps proxy 15432:db:5432 0:web:3000\n" +
+			"  slipway ps proxy web.shop:3000",
+		Args: shell.Between(1, -1),
 		Run: func(ctx context.Context, args []string) error {
 			return s.proxyWith(ctx, args, secure)
 		},

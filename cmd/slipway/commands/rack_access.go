@@ -32,7 +32,7 @@ func (s CLI) accessCommand() *cobra.Command {
 		Long: "Create a token and print it as a RACK_URL, for the convox CLI and other\n" +
 			"programs that use Convox's rack API. The roles are admin, deployer and viewer,\n" +
 			"which Convox calls admin, write and read. To list or remove these tokens, use\n" +
-			"`slipway tokens`.",
+			"`slipway rack tokens`.",
 		Example: "  slipway rack access --role write\n  slipway rack access --role read --expires 90d",
 		Run: func(ctx context.Context, _ []string) error {
 			known, ok := accessRoles()[role]

@@ -77,7 +77,7 @@ func whatIsLeft(done machines.Installed) string {
 			"   Only the rack's own machines need ports 7422, 7424, 4789 and 7425.",
 	}
 	if done.Certifier == "" {
-		left = append(left, "Get certificates that browsers trust: slipway certs authority set --email ADDRESS")
+		left = append(left, "Get certificates that browsers trust: slipway rack certs authority set --email ADDRESS")
 	}
 	text := fmt.Sprintf("\nRack %s is ready, and is now your current rack. Next steps:\n\n", done.Rack)
 	for i, step := range append(left, "Keep backups somewhere other than these machines: slipway rack bucket set --help") {

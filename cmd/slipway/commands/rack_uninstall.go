@@ -59,7 +59,7 @@ func (s CLI) uninstallHosts(ctx context.Context, hosts []string, options machine
 	after := will + " To bring the rack back, run the same slipway rack install command again."
 	if deleteData {
 		will = "ALL THEIR DATA WILL BE DELETED: databases, volumes, and the backups on them."
-		after = "To forget the login of the rack: slipway logout"
+		after = "To forget the login of the rack: slipway context logout"
 	}
 	confirm := func(lines []string) error {
 		fmt.Fprintf(s.Err, "  %s\nAll apps on these machines stop. %s\n", strings.Join(lines, "\n  "), will)

@@ -30,7 +30,7 @@ func (s CLI) recommendCommand() *cobra.Command {
 		Long: "Compare what each service reserves with what its busiest copy used in the last\n" +
 			"7 days. The recommendations include 15% headroom. To apply one, edit the\n" +
 			"manifest or run `slipway scale`; this command changes nothing.",
-		Example: "  slipway recommend\n  slipway recommend --rack-wide",
+		Example: "  slipway apps recommend\n  slipway apps recommend --rack-wide",
 		Run: func(ctx context.Context, _ []string) error {
 			rack, err := s.Connect(ctx)
 			if err != nil {

@@ -30,7 +30,7 @@ func (s CLI) requestsCommand() *cobra.Command {
 			"The APP and ROUTER columns show whether the 5xx responses came from your app or\n" +
 			"from the router. SHED counts the requests that the router refused because of\n" +
 			"overload.",
-		Example: "  slipway requests\n  slipway requests web --since 3h --until 2h",
+		Example: "  slipway apps requests\n  slipway apps requests web --since 3h --until 2h",
 		Run: func(ctx context.Context, args []string) error {
 			if limit < 0 {
 				return shell.Usage("--limit must be 0 or more, got %d", limit)

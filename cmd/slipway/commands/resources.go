@@ -23,7 +23,8 @@ func (s CLI) resourcesCommand() *cobra.Command {
 		Use: "resources", Short: "Manage an app's databases and caches", Run: list,
 		Long: "List the app's resources, such as databases and caches, with the status and\n" +
 			"node of each. The list includes detached resources, which are no longer in the\n" +
-			"manifest but still have data. To add a resource, run `slipway resources add`.\n\n" +
+			"manifest but still have data. To add a resource, run `slipway resources add`.\n" +
+			"To back up and restore databases, use `slipway backups`.\n\n" +
 			resourceTypesHelp(),
 		Example: "  slipway resources -a shop\n  slipway resources export database -f shop.sql",
 	})
@@ -65,7 +66,10 @@ func (s CLI) resourcesCommand() *cobra.Command {
 		s.addResourceCommand(), s.topResourceCommand(),
 		s.exportResourceCommand(), s.importResourceCommand(), s.copyResourceCommand(), s.moveResourceCommand(),
 		s.proxyResourceCommand(), s.failoverCommand(), s.upgradeResourceCommand(), s.passwordCommand(),
-		s.deleteResourceCommand(), s.backupResourceCommand(), s.backupsCommand(), s.restoreResourceCommand(),
+		s.deleteResourceCommand(),
+		shell.SameAs("backups create", s.backupResourceCommand()),
+		shell.SameAs("backups", s.resourceBackupsCommand()),
+		shell.SameAs("backups restore", s.restoreResourceCommand()),
 	)
 	return c
 }

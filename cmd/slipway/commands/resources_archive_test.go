@@ -53,7 +53,7 @@ func FuzzMoments(f *testing.F) {
 func TestAfterALoss(t *testing.T) {
 	at := func(h int) time.Time { return noonOfMay.Add(time.Duration(h) * time.Hour) }
 	upTo := func(h int) []api.Window { return []api.Window{{From: at(-9), To: at(h)}} }
-	const refused = "to do without the rest: slipway resources restore db K1 --to copy -a shop"
+	const refused = "to do without the rest: slipway backups restore db K1 --to copy -a shop"
 	for name, c := range map[string]struct {
 		archive api.Archive
 		want    string

@@ -23,19 +23,25 @@ func (s CLI) backupResourceCommand() *cobra.Command {
 			"continues even if you press Ctrl-C.",
 		Example: "  slipway resources backup database",
 		Run: s.withResource(func(ctx context.Context, rack *client.Client, app api.AppName, r api.ResourceInfo) error {
-			if base {
-				return s.createBaseBackup(ctx, rack, app, r.Name)
-			}
-			b, err := s.backUp(ctx, rack, app, r.Name)
-			if err != nil {
-				return err
-			}
-			s.NoteVolumes(ctx, rack, app, "The volumes of services have their own backups")
-			return s.Print(b, shell.Nothing)
+			return s.createResourceBackup(ctx, rack, app, r.Name, base)
 		}),
 	})
 	c.Flags().BoolVar(&base, "base", false, "take a base backup for point-in-time restores instead")
 	return c
+}
+
+func (s CLI) createResourceBackup(
+	ctx context.Context, rack *client.Client, app api.AppName, r api.ResourceName, base bool,
+) error {
+	if base {
+		return s.createBaseBackup(ctx, rack, app, r)
+	}
+	b, err := s.backUp(ctx, rack, app, r)
+	if err != nil {
+		return err
+	}
+	s.NoteVolumes(ctx, rack, app, "The volumes of services have their own backups")
+	return s.Print(b, shell.Nothing)
 }
 
 // backUp makes a backup of a resource, and waits until it is complete.
@@ -84,7 +90,7 @@ func findBackup(ctx context.Context, rack *client.Client, app api.AppName, id ap
 		}
 	}
 	if err == nil {
-		err = api.NotFoundSee("backup", string(id), nil, "slipway resources backups -a "+string(app))
+		err = api.NotFoundSee("backup", string(id), nil, "slipway backups -a "+string(app))
 	}
 	return api.Backup{}, err
 }
@@ -116,8 +122,10 @@ func (s CLI) backupLine(b *api.Backup) string {
 	return strings.Join(parts, ", ")
 }
 
-func (s CLI) backupsCommand() *cobra.Command {
-	list := func(ctx context.Context, _ []string) error { return s.listBackups(ctx) }
+func (s CLI) resourceBackupsCommand() *cobra.Command {
+	list := s.OnApp(func(ctx context.Context, c shell.Call) error {
+		return s.printBackups(c.Rack.Backups(ctx, c.App))
+	})
 	c := s.NewCommand(shell.Command{
 		Use: "backups", Short: "List and manage database backups", Run: list,
 		Long: "List the app's database backups. The rack backs up each database every night,\n" +
@@ -125,98 +133,86 @@ func (s CLI) backupsCommand() *cobra.Command {
 			"this test is called proved.",
 		Example: "  slipway resources backups -a shop\n  slipway resources backups try KABCDEFGHIJ",
 	})
-	file := ""
-	get := s.NewCommand(shell.Command{
-		Use: "get BACKUP", Short: "Download a backup", Args: shell.Between(1, 1),
-		Long: "Download a backup's dump to a file or to standard output, like\n" +
-			"`slipway resources export`. If the download fails, no partial file is left\n" +
-			"behind.",
-		Example: "  slipway resources backups get KABCDEFGHIJ -f shop.sql",
-	})
-	get.Flags().StringVarP(&file, "file", "f", "", "file to write (default: standard output)")
-	get.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := s.CheckOutput(file); err != nil {
-			return err
-		}
-		rack, app, err := s.Open(cmd.Context())
-		if err != nil {
-			return err
-		}
-		write := func(w io.Writer) error { return rack.ReadBackup(cmd.Context(), app, api.BackupID(args[0]), w) }
-		return s.WriteOutput(file, write, map[string]any{"backup": args[0]})
-	}
 	c.AddCommand(
 		s.NewCommand(shell.Command{Use: "list", Short: "List backups", Long: "List the app's database backups.",
 			Example: "  slipway resources backups list", Run: list}),
-		s.NewCommand(shell.Command{
-			Use: "try BACKUP", Short: "Test a backup again", Args: shell.Between(1, 1),
-			Long: "Test a backup by loading it into a new database and comparing the result with\n" +
-				"what the original database contained.",
-			Example: "  slipway resources backups try KABCDEFGHIJ",
-			Run: func(ctx context.Context, args []string) error {
-				rack, app, err := s.Open(ctx)
-				if err != nil {
-					return err
-				}
-				b, err := s.awaitBackup(ctx, rack, app, "Trying "+args[0], func() (api.Backup, error) {
-					return rack.TryBackup(ctx, app, api.BackupID(args[0]))
-				})
-				if err != nil {
-					return err
-				}
-				return s.Print(b, shell.Nothing)
-			},
-		}),
 		s.NewCommand(shell.Command{
 			Use: "remove BACKUP", Short: "Remove a backup", Args: shell.Between(1, 1),
 			Loss:    s.resourceBackupLoss,
 			Long:    "Delete a backup. The rack also deletes the oldest backups automatically.",
 			Example: "  slipway resources backups remove KABCDEFGHIJ",
-			Run: func(ctx context.Context, args []string) error {
-				rack, app, err := s.Open(ctx)
-				if err != nil {
-					return err
-				}
-				if err := s.Step("Deleting "+args[0], func() (string, error) {
-					return "", rack.DeleteBackup(ctx, app, api.BackupID(args[0]))
-				}); err != nil {
-					return err
-				}
-				return s.Print(map[string]any{"id": args[0], "deleted": true}, shell.Nothing)
-			},
+			Run:     s.OnApp(s.deleteResourceBackup),
 		}),
-		get,
+		withExamples(s.tryBackupCommand(), "backups", "resources backups"),
+		withExamples(s.getBackupCommand(), "backups", "resources backups"),
 	)
 	return c
 }
 
-func (s CLI) listBackups(ctx context.Context) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	all, err := rack.Backups(ctx, app)
-	if err != nil {
-		return err
-	}
-	return s.Print(all, func() error {
-		var rows [][]string
-		for _, b := range all {
-			size := ""
-			if b.Size > 0 {
-				size = b.Size.String()
+func (s CLI) getBackupCommand() *cobra.Command {
+	file := ""
+	c := s.NewCommand(shell.Command{
+		Use: "get BACKUP", Short: "Download a database backup", Args: shell.Between(1, 1),
+		Long: "Download a database backup's dump to a file or to standard output, like\n" +
+			"`slipway resources export`. If the download fails, no partial file is left\n" +
+			"behind.",
+		Example: "  slipway backups get KABCDEFGHIJ -f shop.sql",
+		Run: func(ctx context.Context, args []string) error {
+			if err := s.CheckOutput(file); err != nil {
+				return err
 			}
-			where := ""
-			switch {
-			case b.StoreProblem != "":
-				where = "failed"
-			case b.Elsewhere != "":
-				where = "yes"
+			rack, app, err := s.Open(ctx)
+			if err != nil {
+				return err
 			}
-			rows = append(rows, []string{string(b.ID), string(b.Resource), string(b.Status), s.Ago(b.Created), size, where,
-				backupNotes(&b)})
+			write := func(w io.Writer) error { return rack.ReadBackup(ctx, app, api.BackupID(args[0]), w) }
+			return s.WriteOutput(file, write, map[string]any{"backup": args[0]})
+		},
+	})
+	c.Flags().StringVarP(&file, "file", "f", "", "file to write (default: standard output)")
+	return c
+}
+
+func (s CLI) tryBackupCommand() *cobra.Command {
+	return s.NewCommand(shell.Command{
+		Use: "try BACKUP", Short: "Test a database backup again", Args: shell.Between(1, 1),
+		Long: "Test a backup by loading it into a new database and comparing the result with\n" +
+			"what the original database contained.",
+		Example: "  slipway backups try KABCDEFGHIJ",
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			b, err := s.awaitBackup(ctx, c.Rack, c.App, "Trying "+c.Args[0], func() (api.Backup, error) {
+				return c.Rack.TryBackup(ctx, c.App, api.BackupID(c.Args[0]))
+			})
+			if err != nil {
+				return err
+			}
+			return s.Print(b, shell.Nothing)
+		}),
+	})
+}
+
+func (s CLI) deleteResourceBackup(ctx context.Context, c shell.Call) error {
+	id := api.BackupID(c.Args[0])
+	return s.Change("Deleting "+c.Args[0], func() (any, error) {
+		return map[string]any{"id": id, "deleted": true}, c.Rack.DeleteBackup(ctx, c.App, id)
+	})
+}
+
+func (s CLI) printBackups(all []api.Backup, err error) error {
+	head := []string{"BACKUP", "RESOURCE", "STATUS", "CREATED", "SIZE", "BUCKET", ""}
+	return shell.List(s.Shell, all, err, head, func(b api.Backup) []string {
+		size := ""
+		if b.Size > 0 {
+			size = b.Size.String()
 		}
-		return s.Table([]string{"BACKUP", "RESOURCE", "STATUS", "CREATED", "SIZE", "BUCKET", ""}, rows)
+		where := ""
+		switch {
+		case b.StoreProblem != "":
+			where = "failed"
+		case b.Elsewhere != "":
+			where = "yes"
+		}
+		return []string{string(b.ID), string(b.Resource), string(b.Status), s.Ago(b.Created), size, where, backupNotes(&b)}
 	})
 }
 

@@ -88,7 +88,7 @@ func othersNote(ctx context.Context, rack *client.Client, app api.AppName, name 
 	case err != nil || code != 0:
 		return fmt.Sprintf("%s; whether %s has others could not be read\n", note, name)
 	case others != "":
-		return fmt.Sprintf("%s, and leaves out %s; a backup has them: slipway resources backup %s -a %s\n", note,
+		return fmt.Sprintf("%s, and leaves out %s; a backup has them: slipway backups create %s -a %s\n", note,
 			shell.OneLine(strings.ReplaceAll(others, "\n", ", ")), name, app)
 	}
 	return ""

@@ -68,7 +68,7 @@ func (s CLI) copyLeftBehind(
 	defer dump.Close() // ends the goroutine if the import stops reading
 	go func() { w.CloseWithError(rack.ReadBackup(ctx, app, b.ID, w)) }()
 	if err := rack.Import(ctx, app, target.Name, dump); err != nil {
-		return 0, fmt.Errorf("%w; to replace all data of %s instead: slipway resources restore %s %s --to %[2]s -a %[5]s",
+		return 0, fmt.Errorf("%w; to replace all data of %s instead: slipway backups restore %s %s --to %[2]s -a %[5]s",
 			err, target.Name, source.Name, b.ID, app)
 	}
 	return b.Dump, nil

@@ -23,7 +23,7 @@ const importHelp = "Import a dump into a database. The dump can be plain or gzip
 	"schema changes, so the error names the command that restores the previous data.\n\n" +
 	"With --replace, the rack loads the dump into a second, empty database, and\n" +
 	"switches over if that succeeds. The only downtime is a restart, and you have a\n" +
-	"day to undo the import with `slipway volumes revert`. Use --replace if your\n" +
+	"day to undo the import with `slipway backups undo`. Use --replace if your\n" +
 	"migrations have already created the tables.\n\n" +
 	"For Redis and Valkey, pass an RDB file. Its keys replace existing keys with the\n" +
 	"same names. For MongoDB, pass the output of `mongodump --archive` for one\n" +

@@ -25,7 +25,7 @@ func (s CLI) moveResourceCommand() *cobra.Command {
 			"Requests wait while the app is stopped. The old database is kept until you\n" +
 			"delete it.\n\n" +
 			"The move continues even if you press Ctrl-C. To cancel it, use\n" +
-			"`slipway operations cancel`. If anything fails, the app keeps using the old\n" +
+			"`slipway apps operations cancel`. If anything fails, the app keeps using the old\n" +
 			"database.\n\n" +
 			"After a move with --to, change the resource's type in your manifest as the\n" +
 			"command tells you. Until you do, deployments are refused, because they would\n" +

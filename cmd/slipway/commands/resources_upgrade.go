@@ -30,7 +30,7 @@ func (s CLI) upgradeResourceCommand() *cobra.Command {
 			"testing a backup. If anything fails, the old version keeps running with all its\n" +
 			"data. The upgrade continues even if you press Ctrl-C.\n\n" +
 			"The old version and its data are kept for a day, so you can undo the upgrade\n" +
-			"with `slipway volumes revert`. Deploying or rolling back to a manifest that\n" +
+			"with `slipway backups undo`. Deploying or rolling back to a manifest that\n" +
 			"still has the old version does not downgrade the database.",
 		Example: "  slipway resources upgrade database\n" +
 			"  slipway resources upgrade database --version 18\n" +
@@ -107,7 +107,7 @@ func (s CLI) followUpgrade(ctx context.Context, rack *client.Client, begun *api.
 	s.Say("Write %s into the manifest. Until then, deployments keep it running and say so.", done.To)
 	if old := now.Replaced(); old != nil {
 		s.Say("%s and its data are kept for a day; to go back, without what is written from now on: %s", done.From,
-			api.RevertCommand(begun.App, done.Resource, old.Number))
+			undoCommand(begun.App, done.Resource, old.Number))
 	}
 	s.adviseRackBackup()
 	return s.Print(done, shell.Nothing)

@@ -20,7 +20,7 @@ func (s CLI) risksCommand() *cobra.Command {
 			"its disks: what would go down, which copies would not fit elsewhere, and how\n" +
 			"much data would be lost. Pass a node or zone to see its details. The command\n" +
 			"changes nothing.",
-		Example: "  slipway risks\n  slipway risks node2",
+		Example: "  slipway rack risks\n  slipway rack risks node2",
 		Run: func(ctx context.Context, args []string) error {
 			rack, err := s.Connect(ctx)
 			if err != nil {
@@ -38,7 +38,7 @@ func (s CLI) risksCommand() *cobra.Command {
 				known = append(known, r.Name)
 			}
 			if all = slices.DeleteFunc(all, func(r api.Risk) bool { return r.Name != args[0] }); len(all) == 0 {
-				return api.NotFoundSee("ready node, zone or server", args[0], known, "slipway risks")
+				return api.NotFoundSee("ready node, zone or server", args[0], known, "slipway rack risks")
 			}
 			return s.Print(all, func() error { return s.printRiskDetails(all) })
 		},
@@ -69,7 +69,7 @@ func (s CLI) printRisks(all []api.Risk) error {
 		return err
 	}
 	if len(all) > 0 {
-		s.Say("For the details of one: slipway risks %s", shell.OneLine(all[0].Name))
+		s.Say("For the details of one: slipway rack risks %s", shell.OneLine(all[0].Name))
 	}
 	return nil
 }
@@ -138,7 +138,7 @@ func (s CLI) printRiskDetails(all []api.Risk) error {
 			line("no room", "%s/%s, for %d of its copies: %s", u.App, u.Service, u.Copies, u.Why)
 		}
 		if r.Unchecked {
-			line("no room", "unknown; ask: slipway what-if --help")
+			line("no room", "unknown; ask: slipway rack what-if --help")
 		}
 		for _, d := range r.Data {
 			line("data", "%s/%s loses %s: %s", d.App, d.Name, s.lossText(&d), d.Why)

@@ -139,5 +139,5 @@ func (s CLI) convergedService(
 		}
 		known = append(known, string(v.Name))
 	}
-	return api.ServiceInfo{}, api.NotFoundSee("service", string(name), known, "slipway services -a "+string(app))
+	return api.ServiceInfo{}, api.NotFoundSee("service", string(name), known, "slipway ps services -a "+string(app))
 }

@@ -16,7 +16,7 @@ func (s CLI) schemaCommand() *cobra.Command {
 			"slipway.yml and to flag unknown keys.\n\n" +
 			"`slipway init` refers to the schema in the manifest's first line, and writes it\n" +
 			"to " + manifest.SchemaFile + ".",
-		Example: "  slipway schema > " + manifest.SchemaFile,
+		Example: "  slipway apps schema > " + manifest.SchemaFile,
 		Run: func(context.Context, []string) error {
 			_, err := s.Out.Write(manifest.Schema())
 			return err

@@ -16,17 +16,17 @@ import (
 func (s CLI) servicesCommand() *cobra.Command {
 	list := func(ctx context.Context, _ []string) error { return s.listServices(ctx) }
 	c := s.NewCommand(shell.Command{
-		Use: "services", Short: "List and restart an app's services", Example: "  slipway services -a hello", Run: list,
+		Use: "services", Short: "List and restart an app's services", Example: "  slipway ps services -a hello", Run: list,
 		Long: "List the services in the app's active release, with their URLs and how many\n" +
 			"copies are ready.",
 	})
 	c.AddCommand(
 		s.NewCommand(shell.Command{
 			Use: "list", Short: "List services", Long: "List the services in the app's active release.",
-			Example: "  slipway services list", Run: list,
+			Example: "  slipway ps services list", Run: list,
 		}),
 		shell.SameAs("restart", s.newRestartCommand(shell.Command{
-			Use: "restart SERVICE", Short: "Restart a service", Example: "  slipway services restart web",
+			Use: "restart SERVICE", Short: "Restart a service", Example: "  slipway ps services restart web",
 			Args: shell.Between(1, 1),
 		})),
 	)

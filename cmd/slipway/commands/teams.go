@@ -21,29 +21,29 @@ func (s CLI) teamsCommand() *cobra.Command {
 		Use: "teams", Short: "Manage teams and their quotas", Run: s.listTeams,
 		Long: "List the teams, with their quotas and how much they have reserved. A team owns\n" +
 			"apps. Those apps can call each other, and are closed to all other apps.",
-		Example: "  slipway teams\n  slipway teams create shop --cpu 4000 --memory 8GiB",
+		Example: "  slipway rack teams\n  slipway rack teams create shop --cpu 4000 --memory 8GiB",
 	})
 	c.AddCommand(
 		s.NewCommand(shell.Command{Use: "list", Short: "List teams",
 			Long:    "List the teams that your token has access to.",
-			Example: "  slipway teams list", Run: s.listTeams}),
+			Example: "  slipway rack teams list", Run: s.listTeams}),
 		s.NewCommand(shell.Command{Use: "info TEAM", Short: "Show a team's details", Args: shell.Between(1, 1),
-			Long: "Show a team's quota, and how much each of its apps reserves.", Example: "  slipway teams info shop",
+			Long: "Show a team's quota, and how much each of its apps reserves.", Example: "  slipway rack teams info shop",
 			Run: s.teamInfo}),
 		s.putTeamCommand(shell.Command{Use: "create TEAM", Short: "Create a team",
 			Long: "Create a team. Quotas that you omit are unlimited, except for --priority,\n" +
 				"--series, --nfs and --privileged, which have restrictive defaults.",
-			Example: "  slipway teams create shop --cpu 4000 --memory 8GiB --apps 10"}, true),
+			Example: "  slipway rack teams create shop --cpu 4000 --memory 8GiB --apps 10"}, true),
 		s.putTeamCommand(shell.Command{Use: "set TEAM", Short: "Change a team's quota",
 			Long: "Change a team's quota. Anything that you omit stays as it is. To reset a limit\n" +
 				"to its default, set it to none. Lowering a quota does not stop anything that is\n" +
 				"already running.",
-			Example: "  slipway teams set shop --memory 16GiB --cpu none"}, false),
+			Example: "  slipway rack teams set shop --memory 16GiB --cpu none"}, false),
 		s.NewCommand(shell.Command{Use: "remove TEAM", Short: "Remove a team", Args: shell.Between(1, 1),
 			Loss: shell.Loses("Team %s is removed with its quota. Tokens that are for nothing else stop working for good."),
 			Long: "Remove a team that has no apps. Tokens that had access only to this team are\n" +
 				"revoked.",
-			Example: "  slipway teams remove shop", Run: s.removeTeam}),
+			Example: "  slipway rack teams remove shop", Run: s.removeTeam}),
 	)
 	return c
 }
@@ -265,8 +265,8 @@ func (s CLI) moveAppCommand() *cobra.Command {
 		Long: "Move an app to a team. The app must fit within the team's quota. No processes\n" +
 			"restart.\n\n" +
 			"After the move, apps outside the team cannot connect to the app unless they are\n" +
-			"listed under `allow` in its manifest. Run `slipway network` first to see which\n" +
-			"apps connect to it.",
+			"listed under `allow` in its manifest. Run `slipway apps network` first to see\n" +
+			"which apps connect to it.",
 		Example: "  slipway apps move hello --team shop\n  slipway apps move hello --no-team",
 		Run: s.withApp(func(ctx context.Context, rack *client.Client, app api.AppName) error {
 			if (team != "") == none {

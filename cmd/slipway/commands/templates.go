@@ -18,19 +18,20 @@ func (s CLI) templatesCommand() *cobra.Command {
 		Long: "List the app templates in the rack's catalogues. By default, the rack uses\n" +
 			"Dokploy's and Coolify's catalogues. The first listing takes a while, because\n" +
 			"the rack has to download them.",
-		Example: "  slipway templates search wiki\n  slipway templates install wordpress -a blog", Run: s.listTemplates,
+		Example: "  slipway apps templates search wiki\n" +
+			"  slipway apps templates install wordpress -a blog", Run: s.listTemplates,
 	})
 	c.AddCommand(
 		s.NewCommand(shell.Command{
 			Use: "search WORD...", Short: "Search the templates", Args: shell.Between(1, -1),
 			Long:    "List the templates whose name, description or tags contain all the words.",
-			Example: "  slipway templates search git postgres", Run: s.listTemplates,
+			Example: "  slipway apps templates search git postgres", Run: s.listTemplates,
 		}),
 		s.NewCommand(shell.Command{
 			Use: "info NAME", Short: "Show a template's files", Args: shell.Between(1, 1),
 			Long: "Show a template as it appears in its catalogue. If you do not prefix the name\n" +
 				"with CATALOGUE/, the first catalogue that has the template is used.",
-			Example: "  slipway templates info coolify/gitea", Run: s.showTemplate,
+			Example: "  slipway apps templates info coolify/gitea", Run: s.showTemplate,
 		}),
 		s.installTemplateCommand(), s.cataloguesCommand())
 	return c
@@ -100,7 +101,7 @@ func (s CLI) cataloguesCommand() *cobra.Command {
 		Use: "catalogues", Short: "List the template catalogues", Run: s.listCatalogues,
 		Long: "List the catalogues: the git repositories that the rack reads templates from.\n" +
 			"Each catalogue is pinned to one commit.",
-		Example: "  slipway templates catalogues",
+		Example: "  slipway apps templates catalogues",
 	})
 	c.AddCommand(s.NewCommand(shell.Command{
 		Use: "add NAME URL COMMIT", Short: "Add a catalogue, or pin it to another commit", Args: shell.Between(3, 3),
@@ -108,7 +109,7 @@ func (s CLI) cataloguesCommand() *cobra.Command {
 			"without credentials, and have either a blueprints/ directory like Dokploy's or\n" +
 			"a templates/compose/ directory like Coolify's. COMMIT is a full commit hash.\n\n" +
 			"A new catalogue takes precedence over the existing ones.",
-		Example: "  slipway templates catalogues add ours https://git.example/acme/templates COMMIT",
+		Example: "  slipway apps templates catalogues add ours https://git.example/acme/templates COMMIT",
 		Run: func(ctx context.Context, args []string) error {
 			if args[1] == "" {
 				return shell.Usage("the URL is empty")
@@ -119,7 +120,7 @@ func (s CLI) cataloguesCommand() *cobra.Command {
 		Use: "remove NAME", Short: "Remove a catalogue", Args: shell.Between(1, 1),
 		Loss:    shell.Loses("The rack forgets the URL and the commit of %s, and no longer offers its templates."),
 		Long:    "Remove a catalogue. Apps that were installed from it are not affected.",
-		Example: "  slipway templates catalogues remove coolify",
+		Example: "  slipway apps templates catalogues remove coolify",
 		Run: func(ctx context.Context, args []string) error {
 			return put(ctx, "Removing", api.Catalogue{Name: args[0]})
 		},

@@ -40,8 +40,9 @@ func (s CLI) installTemplateCommand() *cobra.Command {
 			"the app's manifest. The app is named after the template unless you pass -a.\n\n" +
 			"To edit the template first, pass --save. Nothing is deployed: you get a Compose\n" +
 			"file, with its secrets in .env.",
-		Example: "  slipway templates install wordpress -a blog --updates\n  slipway templates install gitea --save gitea",
-		Run:     i.run,
+		Example: "  slipway apps templates install wordpress -a blog --updates\n" +
+			"  slipway apps templates install gitea --save gitea",
+		Run: i.run,
 	})
 	c.Flags().BoolVar(&i.Updates, "updates", false, "test new images every night, and propose the updates that work")
 	c.Flags().StringVar(&i.dir, "save", "", "write the template into this new directory instead of deploying it")

@@ -31,8 +31,9 @@ func (s CLI) testCommand() *cobra.Command {
 			"The new release becomes the app's newest release, but is not deployed. If the\n" +
 			"tests pass, you can deploy it with `slipway promote`. Do not promote a release\n" +
 			"that was built with --development, which the Convox CLI adds automatically.",
-		Example: "  slipway test\n  slipway test --development\n  slipway test --release v3 --timeout 10m",
-		Args:    shell.Between(0, 1),
+		Example: "  slipway builds test\n  slipway builds test --development\n" +
+			"  slipway builds test --release v3 --timeout 10m",
+		Args: shell.Between(0, 1),
 		Run: func(ctx context.Context, args []string) (err error) {
 			if how.env, err = namedValues("--env", variables); err != nil {
 				return err
@@ -112,7 +113,7 @@ func (s CLI) test(ctx context.Context, rack *client.Client, app api.AppName, rel
 	}
 	if why := m.LeadsToData(); why != "" && !f.live {
 		return api.Errorf(api.CodeConflict, "the tests would reach the real data, because %s; test a clone instead: "+
-			"slipway apps clone %s --name NEW; slipway test --live -a NEW", why, app)
+			"slipway apps clone %s --name NEW; slipway builds test --live -a NEW", why, app)
 	}
 	t := &testResources{Shell: s.Shell, rack: rack, app: app, release: release, flags: f}
 	defer t.attached.Wait()

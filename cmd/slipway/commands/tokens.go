@@ -23,17 +23,18 @@ func (s CLI) tokensCommand() *cobra.Command {
 		Long: "List the rack's access tokens. Their secrets are never shown.\n\n" +
 			"Each token has a role. An admin can do everything, a deployer can do everything\n" +
 			"within apps, and a viewer can only read.",
-		Example: "  slipway tokens\n  slipway tokens create ci --role deployer --app hello --expires 90d\n  slipway tokens remove ci",
+		Example: "  slipway rack tokens\n  slipway rack tokens create ci --role deployer --app hello --expires 90d\n" +
+			"  slipway rack tokens remove ci",
 	})
 	lister := s.NewCommand(shell.Command{Use: "list", Short: "List tokens", Long: "List the rack's access tokens.",
-		Example: "  slipway tokens list --all", Run: list})
+		Example: "  slipway rack tokens list --all", Run: list})
 	for _, one := range []*cobra.Command{c, lister} {
 		one.Flags().BoolVar(&all, "all", false, "include the machines' tokens")
 	}
 	c.AddCommand(lister, s.createTokenCommand(), s.inviteCommand(), s.NewCommand(shell.Command{
 		Use: "remove TOKEN", Names: shell.TokenNames, Short: "Remove a token", Args: shell.Between(1, 1),
 		Loss:    shell.Loses("Token %s stops working at once, and for good."),
-		Example: "  slipway tokens remove ci",
+		Example: "  slipway rack tokens remove ci",
 		Long: "Revoke a token, by its name or ID. The token stops working immediately, and its\n" +
 			"open streams are closed within seconds. You cannot remove the last admin token\n" +
 			"that never expires.",
@@ -88,9 +89,9 @@ func (s CLI) createTokenCommand() *cobra.Command {
 		Use: "create NAME", Short: "Create a token", Args: shell.Between(1, 1),
 		Long: "Create an access token and print its secret, which is shown only once. The\n" +
 			"audit log records the token's actions under NAME.",
-		Example: "  slipway tokens create ann --role admin\n  slipway tokens create ci --role deployer --app hello --app shop --expires 90d\n" +
-			"  slipway tokens create bob --role deployer --app staging --also proposer=production --also viewer\n" +
-			"  slipway tokens create wall --role viewer --json",
+		Example: "  slipway rack tokens create ann --role admin\n  slipway rack tokens create ci --role deployer --app hello --app shop --expires 90d\n" +
+			"  slipway rack tokens create bob --role deployer --app staging --also proposer=production --also viewer\n" +
+			"  slipway rack tokens create wall --role viewer --json",
 		Run: func(ctx context.Context, args []string) error {
 			t, err := f.token(args[0])
 			if err != nil {
@@ -112,7 +113,7 @@ func (s CLI) inviteCommand() *cobra.Command {
 			"expires after seven days. It signs your colleague in to the console, and shows\n" +
 			"a command that logs in their CLI. Only your colleague sees the token.\n\n" +
 			"A new invitation with the same name replaces the previous one.",
-		Example: "  slipway tokens invite ann --role deployer --team shop",
+		Example: "  slipway rack tokens invite ann --role deployer --team shop",
 		Run: func(ctx context.Context, args []string) error {
 			t, err := f.token(args[0])
 			if err != nil {

@@ -21,7 +21,7 @@ func (s CLI) topCommand() *cobra.Command {
 	everywhere, once := false, false
 	c := s.NewCommand(shell.Command{
 		Use: "top", Short: "Show processes' CPU and memory usage",
-		Example: "  slipway top\n  slipway top --rack-wide --once",
+		Example: "  slipway ps top\n  slipway ps top --rack-wide --once",
 		Long: "Show how much CPU and memory each process uses and reserves, busiest first. On\n" +
 			"a terminal, the table refreshes every 5 seconds until you press Ctrl-C.",
 		Run: func(ctx context.Context, _ []string) error {

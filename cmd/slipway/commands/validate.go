@@ -24,7 +24,7 @@ func (s CLI) validateCommand() *cobra.Command {
 			"If the directory has no manifest, the command checks what `slipway deploy`\n" +
 			"would use instead. In that case, it also asks the rack about the app if you are\n" +
 			"logged in.",
-		Example: "  slipway validate\n  slipway validate -m convox.yml --json", Args: shell.Between(0, 1),
+		Example: "  slipway apps validate\n  slipway apps validate -m convox.yml --json", Args: shell.Between(0, 1),
 		Run: func(ctx context.Context, args []string) error {
 			return s.validate(ctx, source.Request{Dir: shell.Directory(args), Name: name, Compose: flags}, strict)
 		},
@@ -154,7 +154,7 @@ func (s CLI) printManifest(file source.ManifestFile, m *manifest.Manifest) error
 	}
 	for _, r := range m.Resources {
 		if r.Managed != "" {
-			if err := s.Println(fmt.Sprintf("resource %s is held by AWS, if the rack has an account there: slipway aws",
+			if err := s.Println(fmt.Sprintf("resource %s is held by AWS, if the rack has an account there: slipway rack aws",
 				r.Name)); err != nil {
 				return err
 			}

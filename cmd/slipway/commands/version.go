@@ -11,7 +11,7 @@ import (
 
 func (s CLI) versionCommand() *cobra.Command {
 	return s.NewCommand(shell.Command{
-		Use: "version", Short: "Print the CLI's and the rack's versions", Example: "  slipway version",
+		Use: "version", Short: "Print the CLI's and the rack's versions", Example: "  slipway rack version",
 		Long: "Print the CLI's version and, if you are logged in, the rack's version.",
 		Run: func(ctx context.Context, _ []string) error {
 			if !s.JSON {

@@ -28,7 +28,7 @@ func (s CLI) visitCommand() *cobra.Command {
 			"URLs, and exits with code 1 if it finds any. It does not follow links, run\n" +
 			"scripts or verify the certificate.\n\n" +
 			"On a terminal, this check runs automatically after an app's first deployment.",
-		Example: "  slipway visit\n  slipway visit admin /login", Args: shell.Between(0, 2),
+		Example: "  slipway apps visit\n  slipway apps visit admin /login", Args: shell.Between(0, 2),
 		Run: func(ctx context.Context, args []string) error {
 			_, page, err := s.pageOf(ctx, "visit", args)
 			if err != nil {
@@ -79,7 +79,7 @@ func (s CLI) visitFirst(ctx context.Context, u api.DeploymentUpdate) {
 		s.Say("note: %s", shell.OneLine(err.Error()))
 	case len(r.Faults) > 0:
 		s.printFaults(r)
-		s.Say("To look again, run: slipway visit -a %s", u.Deployment.App)
+		s.Say("To look again, run: slipway apps visit -a %s", u.Deployment.App)
 	default:
 		s.Say("%s", soundPage(r))
 	}
@@ -116,6 +116,6 @@ func (s CLI) printFaults(r visit.Report) {
 		fmt.Fprintf(s.Err, "WARNING: %s\n", shell.OneLine(fault))
 	}
 	if more := len(r.Faults) - faultsShown; more > 0 {
-		fmt.Fprintf(s.Err, "and %d more; for all, run: slipway visit --json\n", more)
+		fmt.Fprintf(s.Err, "and %d more; for all, run: slipway apps visit --json\n", more)
 	}
 }

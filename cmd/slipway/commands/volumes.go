@@ -18,18 +18,20 @@ import (
 func (s CLI) volumesCommand() *cobra.Command {
 	list := func(ctx context.Context, _ []string) error { return s.listVolumes(ctx) }
 	const long = "List the volumes that hold the data of the app's services and databases, and\n" +
-		"the nodes that they are on. To see their sizes, run `slipway apps volumes`.\n\n" +
+		"the nodes that they are on. To see their sizes, run `slipway volumes sizes`.\n\n" +
 		"A restore or a move creates a new generation of a volume: a new set of its\n" +
-		"contents. The previous generation is kept for a day."
+		"contents. The previous generation is kept for a day. To back up and restore\n" +
+		"volumes, use `slipway backups`."
 	c := s.NewCommand(shell.Command{
-		Use: "volumes", Short: "List, back up, restore and move volumes", Run: list, Long: long,
-		Example: "  slipway volumes -a shop\n  slipway volumes restore web\n  slipway volumes move web --node n2",
+		Use: "volumes", Short: "List, add and move volumes for files", Run: list, Long: long,
+		Example: "  slipway volumes -a shop\n  slipway volumes add /data\n  slipway volumes move web --node n2",
 	})
 	c.AddCommand(
 		s.addVolumeCommand(), s.NewCommand(shell.Command{Use: "list", Short: "List volumes and their generations", Long: long,
 			Example: "  slipway volumes list", Run: list}),
-		s.backUpVolumesCommand(), s.volumeBackupsCommand(), s.restoreVolumesCommand(), s.moveVolumesCommand(),
-		s.giveUpCommand(), s.revertCommand(), s.pruneVolumesCommand(),
+		renamed("sizes", s.appVolumesCommand()), s.moveVolumesCommand(), s.giveUpCommand(), s.pruneVolumesCommand(),
+		shell.SameAs("backups create", s.backUpVolumesCommand()), shell.SameAs("backups", s.volumeBackupsCommand()),
+		shell.SameAs("backups restore", s.restoreVolumesCommand()), shell.SameAs("backups undo", s.revertCommand()),
 	)
 	return c
 }
@@ -56,7 +58,7 @@ func (s CLI) listVolumes(ctx context.Context) error {
 				s.Say("Note: %s", v.Loss)
 			}
 			if v.WaitsFor != nil && v.Waiting == "" {
-				s.Say("Note: %s waits: %s; see: slipway operations -a %s", v.Name(), shell.OneLine(v.WaitsFor.Text), app)
+				s.Say("Note: %s waits: %s; see: slipway apps operations -a %s", v.Name(), shell.OneLine(v.WaitsFor.Text), app)
 			}
 			if r := v.Restore; r != nil && r.Status == api.RestoreFailed && s.Now().Sub(r.Ended) < api.KeptGeneration {
 				what := fmt.Sprintf("restore of %s into %s", r.Backup, v.Name())
@@ -133,8 +135,8 @@ func (s CLI) giveUpCommand() *cobra.Command {
 		Use: "give-up SERVICE|RESOURCE|ID", Short: "Start a service with empty volumes after its data is lost",
 		Args: shell.Between(1, 1),
 		Long: "Let a service or database whose data is lost start again with empty volumes. If\n" +
-			"you have a backup, use `slipway volumes restore` or `slipway resources restore`\n" +
-			"instead. The command refuses to give up data that is not lost.\n\n" +
+			"you have a backup, use `slipway backups restore` instead. The command refuses\n" +
+			"to give up data that is not lost.\n\n" +
 			"If the node is down or has been removed, the service starts on another node. If\n" +
 			"the old node comes back, its data is kept for a day. If the node is up but some\n" +
 			"volumes are missing, only those volumes start empty.",
@@ -185,7 +187,7 @@ func noWayBack(v *api.VolumeStatus, number int32) error {
 	if i := slices.IndexFunc(v.Older, func(g api.Generation) bool { return g.Moved }); i >= 0 && number == 0 {
 		return api.Errorf(api.CodeNotFound,
 			"%s has no data from before a restore any more, only the copy that a move has left; to go back to that, %s: %s",
-			v.Name(), contentOf(&v.Older[i]), api.RevertCommand(v.App, string(v.ID), v.Older[i].Number))
+			v.Name(), contentOf(&v.Older[i]), undoCommand(v.App, string(v.ID), v.Older[i].Number))
 	}
 	return api.Errorf(api.CodeNotFound, "%s has no such older generation; see: slipway volumes -a %s", v.Name(), v.App)
 }
@@ -202,7 +204,7 @@ func contentOf(g *api.Generation) string {
 func (s CLI) sayKept(v *api.VolumeStatus, name string) {
 	if old := v.Replaced(); old != nil {
 		s.Say("The old data is kept on node %s for a day; to go back: %s", old.NodeName,
-			api.RevertCommand(v.App, name, old.Number))
+			undoCommand(v.App, name, old.Number))
 	}
 }
 
@@ -278,7 +280,7 @@ func (s CLI) awaitVolume(
 	ctx context.Context, rack *client.Client, r *api.VolumeRecord, more func(*api.VolumeStatus) (bool, error),
 ) (now api.VolumeStatus, err error) {
 	told := ""
-	work := appWork(r.App, "data operation", "operations", "")
+	work := appWork(r.App, "data operation", "apps operations", "")
 	if r.Password != nil && r.Replication == nil { // other operations can do without the node, or fail by themselves
 		work.Nodes = func(context.Context) []string { return []string{string(now.Current.Node)} }
 	}

@@ -22,6 +22,7 @@ type volumeBackup struct {
 	Service api.ServiceName `json:"service"`
 	Slot    int             `json:"slot"`
 	api.VolumeBackup
+	owner string
 }
 
 func (s CLI) backUpVolumesCommand() *cobra.Command {
@@ -38,23 +39,29 @@ func (s CLI) backUpVolumesCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			made := []volumeBackup{}
-			for _, v := range all {
-				if len(args) == 0 && (v.Resource != "" || v.PerNode || len(v.Current.Used) == 0) {
-					continue
-				}
-				b, err := s.backUpVolume(ctx, rack, &v, "")
-				if err != nil {
-					return err
-				}
-				made = append(made, volumeBackup{v.ID, v.Service, v.Slot, b})
+			if len(args) == 0 {
+				all = slices.DeleteFunc(all, func(v api.VolumeStatus) bool {
+					return v.Resource != "" || v.PerNode || len(v.Current.Used) == 0
+				})
 			}
-			if len(made) == 0 {
-				return api.Errorf(api.CodeNotFound, "no service of the app has volumes with data; see: slipway volumes")
-			}
-			return s.Print(made, shell.Nothing)
+			return s.createVolumeBackups(ctx, rack, all)
 		},
 	})
+}
+
+func (s CLI) createVolumeBackups(ctx context.Context, rack *client.Client, all []api.VolumeStatus) error {
+	made := []volumeBackup{}
+	for _, v := range all {
+		b, err := s.backUpVolume(ctx, rack, &v, "")
+		if err != nil {
+			return err
+		}
+		made = append(made, volumeBackup{v.ID, v.Service, v.Slot, b, ownerOf(&v)})
+	}
+	if len(made) == 0 {
+		return api.Errorf(api.CodeNotFound, "no service of the app has volumes with data; see: slipway volumes")
+	}
+	return s.Print(made, shell.Nothing)
 }
 
 // volumesNamed returns the records with an ID, or of a service or resource; without a name, all of the app.
@@ -139,24 +146,31 @@ func (s CLI) listVolumeBackups(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	return s.printVolumeBackups(backupsOfVolumes(all))
+}
+
+func backupsOfVolumes(all []api.VolumeStatus) []volumeBackup {
 	list := []volumeBackup{}
-	var rows [][]string
 	for _, v := range all {
 		for _, b := range v.Backups {
-			list = append(list, volumeBackup{v.ID, v.Service, v.Slot, b})
-			note := b.Message
-			if b.Before != "" {
-				note = cmp.Or(note, "before the restore of "+string(b.Before))
-			}
-			if b.Deployment != "" {
-				note = cmp.Or(note, "before deployment "+string(b.Deployment))
-			}
-			rows = append(rows, []string{string(b.ID), ownerOf(&v), string(b.Status), s.Ago(b.Created),
-				strconv.FormatInt(b.Files, 10), b.Size.String(), b.Added.String(), shell.OneLine(note)})
+			list = append(list, volumeBackup{v.ID, v.Service, v.Slot, b, ownerOf(&v)})
 		}
 	}
-	return s.Print(list, func() error {
-		return s.Table([]string{"ID", "OF", "STATUS", "CREATED", "FILES", "SIZE", "ADDED", "NOTE"}, rows)
+	return list
+}
+
+func (s CLI) printVolumeBackups(all []volumeBackup) error {
+	head := []string{"ID", "OF", "STATUS", "CREATED", "FILES", "SIZE", "ADDED", "NOTE"}
+	return shell.List(s.Shell, all, nil, head, func(b volumeBackup) []string {
+		note := b.Message
+		if b.Before != "" {
+			note = cmp.Or(note, "before the restore of "+string(b.Before))
+		}
+		if b.Deployment != "" {
+			note = cmp.Or(note, "before deployment "+string(b.Deployment))
+		}
+		return []string{string(b.ID), b.owner, string(b.Status), s.Ago(b.Created), strconv.FormatInt(b.Files, 10),
+			b.Size.String(), b.Added.String(), shell.OneLine(note)}
 	})
 }
 
@@ -168,12 +182,9 @@ func (s CLI) deleteVolumeBackup(ctx context.Context, args []string) error {
 	id := api.BackupID(args[0])
 	i := slices.IndexFunc(all, func(v api.VolumeStatus) bool { return v.Backup(id) != nil })
 	if i < 0 {
-		return api.NotFoundSee("backup", args[0], nil, "slipway volumes backups")
+		return api.NotFoundSee("backup", args[0], nil, "slipway backups")
 	}
-	if err := s.Step("Deleting "+args[0], func() (string, error) {
-		return "", rack.DeleteVolumeBackup(ctx, all[i].App, all[i].ID, id)
-	}); err != nil {
-		return err
-	}
-	return s.Print(map[string]any{"id": id, "deleted": true}, shell.Nothing)
+	return s.Change("Deleting "+args[0], func() (any, error) {
+		return map[string]any{"id": id, "deleted": true}, rack.DeleteVolumeBackup(ctx, all[i].App, all[i].ID, id)
+	})
 }

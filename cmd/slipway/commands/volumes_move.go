@@ -20,7 +20,7 @@ func (s CLI) moveVolumesCommand() *cobra.Command {
 			"database connections are closed.\n\n" +
 			"The data on the old node is kept for a day. If anything fails, the service\n" +
 			"keeps using the old data. The move continues even if you press Ctrl-C, and you\n" +
-			"can follow it with `slipway operations`.",
+			"can follow it with `slipway apps operations`.",
 		Example: "  slipway volumes move web --node n2\n  slipway volumes move database",
 		Run:     func(ctx context.Context, args []string) error { return s.moveVolume(ctx, args[0], node, yes) },
 	})

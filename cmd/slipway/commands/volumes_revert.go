@@ -29,19 +29,11 @@ func (s CLI) revertCommand() *cobra.Command {
 		Example: "  slipway volumes revert database\n  slipway volumes revert database --generation 2\n" +
 			"  slipway volumes revert database@2 web@1",
 		Run: func(ctx context.Context, args []string) error {
-			if generation != 0 && (len(args) > 1 || strings.Contains(args[0], "@")) {
-				return shell.Usage("--generation is for a single name without @; otherwise write NAME@%d", generation)
-			}
 			rack, all, err := s.findReverts(ctx, args, generation)
 			if err != nil {
 				return err
 			}
-			if !yes {
-				if err := s.Confirm(ctx, revertQuestion(all)); err != nil {
-					return err
-				}
-			}
-			return s.revert(ctx, rack, all)
+			return s.askAndRevert(ctx, rack, all, yes)
 		},
 	})
 	c.Flags().Int32Var(&generation, "generation", 0, "generation to go back to (default: the previous one)")
@@ -59,6 +51,9 @@ type reversion struct {
 func (s CLI) findReverts(
 	ctx context.Context, args []string, generation int32,
 ) (rack *client.Client, all []reversion, err error) {
+	if generation != 0 && (len(args) > 1 || strings.Contains(args[0], "@")) {
+		return nil, nil, shell.Usage("--generation is for a single name without @; otherwise write NAME@%d", generation)
+	}
 	for _, arg := range args {
 		name, number, err := splitGeneration(arg, generation)
 		if err != nil {
@@ -94,17 +89,23 @@ func splitGeneration(arg string, otherwise int32) (name string, generation int32
 	return name, int32(number), nil
 }
 
+// undoCommand is api.RevertCommand with the name that the help lists. The rack's messages have the name that older CLIs
+// know too.
+func undoCommand(app api.AppName, volume string, generation int32) string {
+	return fmt.Sprintf("slipway backups undo %s --generation %d -a %s", volume, generation, app)
+}
+
 // revertAllCommand returns the one command that makes all these volumes go back.
 func revertAllCommand(all []reversion) string {
 	first := all[0].volume
 	if len(all) == 1 {
-		return api.RevertCommand(first.App, string(first.ID), all[0].to.Number)
+		return undoCommand(first.App, string(first.ID), all[0].to.Number)
 	}
 	var args []string
 	for _, r := range all {
 		args = append(args, fmt.Sprintf("%s@%d", r.volume.ID, r.to.Number))
 	}
-	return fmt.Sprintf("slipway volumes revert %s -a %s", strings.Join(args, " "), first.App)
+	return fmt.Sprintf("slipway backups undo %s -a %s", strings.Join(args, " "), first.App)
 }
 
 func revertQuestion(all []reversion) string {
@@ -114,6 +115,15 @@ func revertQuestion(all []reversion) string {
 			ownerOf(&r.volume), r.volume.App, r.to.Number, r.to.NodeName, contentOf(r.to)))
 	}
 	return "Restart " + strings.Join(parts, "; and ") + "?"
+}
+
+func (s CLI) askAndRevert(ctx context.Context, rack *client.Client, all []reversion, yes bool) error {
+	if !yes {
+		if err := s.Confirm(ctx, revertQuestion(all)); err != nil {
+			return err
+		}
+	}
+	return s.revert(ctx, rack, all)
 }
 
 // revert switches all volumes before it waits for any service, so that their data is out of step only for a moment.

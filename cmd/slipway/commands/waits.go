@@ -41,13 +41,13 @@ func buildWork(app api.AppName, b *api.BuildInfo) *shell.Work {
 func operationWork(kind api.OperationKind, id api.OperationID) *shell.Work {
 	return &shell.Work{
 		What:   fmt.Sprintf("%s %s", kind, id),
-		Then:   shell.Continues(string(kind), "operations watch "+string(id)),
-		Cancel: "operations cancel " + string(id),
+		Then:   shell.Continues(string(kind), "apps operations watch "+string(id)),
+		Cancel: "apps operations cancel " + string(id),
 	}
 }
 
 func proposalWork(app api.AppName, noun string, id api.ProposalID) *shell.Work {
-	return appWork(app, noun, "proposals info "+string(id), "proposals reject "+string(id))
+	return appWork(app, noun, "pipeline proposals info "+string(id), "pipeline proposals reject "+string(id))
 }
 
 // oneOffWork describes the start of a one-off, which its command stops when it gives up.

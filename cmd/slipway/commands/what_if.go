@@ -21,7 +21,8 @@ func (s CLI) whatIfCommand() *cobra.Command {
 		Long: "Simulate a change against the rack's current state, using the scheduler's\n" +
 			"rules. Nothing is actually changed. The exit code is 0 if every copy would end\n" +
 			"up on a node, and 3 otherwise.",
-		Example: "  slipway what-if node remove n3\n  slipway what-if scale web=20\n  slipway what-if deploy -m next.yml",
+		Example: "  slipway rack what-if node remove n3\n  slipway rack what-if scale web=20\n" +
+			"  slipway rack what-if deploy -m next.yml",
 	})
 	c.RunE = help
 	c.AddCommand(s.whatIfNodeCommand(), s.whatIfScaleCommand(), s.whatIfDeployCommand())
@@ -36,14 +37,14 @@ func (s CLI) whatIfNodeCommand() *cobra.Command {
 		Use: "node", Short: "Show what happens if nodes leave or join",
 		Long: "Show what would happen if nodes left or joined the rack. The result covers only\n" +
 			"the apps that your token can read.",
-		Example: "  slipway what-if node remove n3",
+		Example: "  slipway rack what-if node remove n3",
 	})
 	c.RunE = help
 	c.AddCommand(
 		s.NewCommand(shell.Command{
 			Use: "remove NODE", Names: shell.NodeNames, Short: "Show what happens if a node fails",
 			Long:    "Show what would happen if a node failed.",
-			Example: "  slipway what-if node remove n3", Args: shell.Between(1, 1),
+			Example: "  slipway rack what-if node remove n3", Args: shell.Between(1, 1),
 			Run: func(ctx context.Context, args []string) error {
 				return s.whatIf(ctx, "", client.WhatIf{RemoveNode: args[0]})
 			},
@@ -51,7 +52,7 @@ func (s CLI) whatIfNodeCommand() *cobra.Command {
 		s.NewCommand(shell.Command{
 			Use: "drain NODE", Names: shell.NodeNames, Short: "Show what happens if you drain a node",
 			Long:    "Show what would happen if you drained a node.",
-			Example: "  slipway what-if node drain n3", Args: shell.Between(1, 1),
+			Example: "  slipway rack what-if node drain n3", Args: shell.Between(1, 1),
 			Run: func(ctx context.Context, args []string) error {
 				return s.whatIf(ctx, "", client.WhatIf{DrainNode: args[0]})
 			},
@@ -71,7 +72,8 @@ func (s CLI) whatIfAddCommand() *cobra.Command {
 			"from the existing nodes, if they all have the same value. The new nodes' disks\n" +
 			"are as large as the smallest existing disk. Here, --cpu 4 means four whole\n" +
 			"cores.",
-		Example: "  slipway what-if node add --cpu 4 --memory 8192\n  slipway what-if node add --cpu 16 --memory 64GiB --pool front --label zone=a --count 3",
+		Example: "  slipway rack what-if node add --cpu 4 --memory 8192\n" +
+			"  slipway rack what-if node add --cpu 16 --memory 64GiB --pool front --label zone=a --count 3",
 		Run: func(ctx context.Context, _ []string) error {
 			bytes, err := shell.ParseMemory(memory)
 			if err != nil {
@@ -111,7 +113,7 @@ func (s CLI) whatIfScaleCommand() *cobra.Command {
 		Args: shell.Between(1, -1),
 		Long: "Show what would happen if you changed the replica counts of an app's services,\n" +
 			"all at the same time.",
-		Example: "  slipway what-if scale web=20\n  slipway what-if scale web=20 worker=3",
+		Example: "  slipway rack what-if scale web=20\n  slipway rack what-if scale web=20 worker=3",
 		Run: func(ctx context.Context, args []string) error {
 			app, err := s.AppIn(".")
 			if err != nil {
@@ -140,7 +142,7 @@ func (s CLI) whatIfDeployCommand() *cobra.Command {
 			"release's copies have stopped. The rack reads the manifest as it would for a\n" +
 			"deployment, with the app's environment variables and overrides. Nothing is\n" +
 			"built.",
-		Example: "  slipway what-if deploy\n  slipway what-if deploy -m next.yml",
+		Example: "  slipway rack what-if deploy\n  slipway rack what-if deploy -m next.yml",
 		Run: func(ctx context.Context, args []string) error {
 			dir := shell.Directory(args)
 			app, err := s.AppIn(dir)

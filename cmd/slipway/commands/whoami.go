@@ -14,7 +14,7 @@ func (s CLI) whoamiCommand() *cobra.Command {
 		Use: "whoami", Short: "Show who you are logged in as, and your role",
 		Long: "Show your token's name and role, the apps that it has access to, and when it\n" +
 			"expires. If the rack does not accept the token, the command exits with code 5.",
-		Example: "  slipway whoami\n  slipway whoami -r production --json",
+		Example: "  slipway context whoami\n  slipway context whoami -r production --json",
 		Run:     func(ctx context.Context, _ []string) error { return s.whoami(ctx) },
 	})
 }

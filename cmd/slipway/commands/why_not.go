@@ -17,7 +17,7 @@ func (s CLI) whyNotCommand() *cobra.Command {
 		Long: "List everything that prevents a node from running one more copy of a service,\n" +
 			"and how far the node falls short. NODE is an ID or a name. The exit code is 0\n" +
 			"if a copy would fit, and 3 otherwise.",
-		Example: "  slipway why-not web n3", Args: shell.Between(2, 2),
+		Example: "  slipway nodes why-not web n3", Args: shell.Between(2, 2),
 		Run: func(ctx context.Context, args []string) error {
 			rack, app, err := s.Open(ctx)
 			if err != nil {

@@ -13,11 +13,12 @@ func (s CLI) workflowsCommand() *cobra.Command {
 		Use: "workflows", Short: "List and run pipelines", Run: s.listWorkflows,
 		Long: "List the pipelines that promote builds from one app to another, and the apps'\n" +
 			"git connections.",
-		Example: "  slipway workflows\n  slipway workflows run production",
+		Example: "  slipway pipeline workflows\n  slipway pipeline workflows run production",
 	})
 	p, branch := PromoteFlags{}, ""
 	run := s.NewCommand(shell.Command{
-		Use: "run ID", Short: "Run a pipeline", Args: shell.Between(1, 1), Example: "  slipway workflows run production",
+		Use: "run ID", Short: "Run a pipeline", Args: shell.Between(1, 1),
+		Example: "  slipway pipeline workflows run production",
 		Long: "Run a pipeline, which does the same as `slipway promote --from APP`. For a git\n" +
 			"connection, the command starts deploying a branch. Use `slipway git runs` to\n" +
 			"check its progress.",

@@ -108,7 +108,7 @@ func (o *Operator) certify(ctx context.Context, want api.CertificateAuthority) (
 		return has.Directory, err
 	})
 	if err != nil {
-		return "", fmt.Errorf("the rack runs, but without certificates: %w; see: slipway certs authority set --help", err)
+		return "", fmt.Errorf("the rack runs, but without certificates: %w; see: slipway rack certs authority set --help", err)
 	}
 	return has.Directory, nil
 }

@@ -17,7 +17,7 @@ func (r *round) traffic(ctx context.Context, m member) (string, error) {
 func (r *round) checkTraffic(ctx context.Context, m member) error {
 	info, err := r.rack.Node(ctx, m.id())
 	if why := firstTraffic(info.Traffic, func(t api.NodeTraffic) bool { return t.Stays }); why != "" {
-		return api.Errorf(api.CodeConflict, "clients would keep coming to %s while it reboots, by %s; see: slipway addresses, "+
+		return api.Errorf(api.CodeConflict, "clients would keep coming to %s while it reboots, by %s; see: slipway rack addresses, "+
 			"or accept that with --allow-downtime", m.name(), why)
 	}
 	return err

@@ -205,7 +205,7 @@ func (t *task) volume(n *node, source, wish, target string, readOnly bool) {
 		entry += ":ro"
 	}
 	t.out.Add("volumes", draft.Scalar(entry))
-	n.change("it is the volume %s, which begins WITHOUT your data; see slipway cp", v.name)
+	n.change("it is the volume %s, which begins WITHOUT your data; see slipway ps cp", v.name)
 	switch count := t.peek(t.group.get("count")); {
 	case count == "" || count == "0" || count == "1" || t.kind == "system" || t.hook == "prestart":
 	case t.isBatch():

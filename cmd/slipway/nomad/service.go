@@ -54,7 +54,7 @@ func (t *task) writeContainer() {
 		}
 	}
 	if out.Has("privileged") {
-		config.get("privileged").change("only a rack with --allow-privileged runs it, and slipway validate refuses it")
+		config.get("privileged").change("only a rack with --allow-privileged runs it, and slipway apps validate refuses it")
 	}
 	if t.flag(config.get("readonly_rootfs")) {
 		out.Table("securityContext").Flag("readOnlyRootFilesystem", true)
@@ -133,7 +133,7 @@ func (t *task) writeLogin(auth *node) {
 	user, password := auth.get("username"), auth.get("password")
 	registry, _, named := strings.Cut(t.image(), "/")
 	if !user.is(scalar) || !password.is(scalar) || strings.Contains(t.peek(user)+t.peek(password), "${") || !named {
-		auth.leave("give the login to the rack: slipway registries add")
+		auth.leave("give the login to the rack: slipway rack registries add")
 		return
 	}
 	if !strings.ContainsAny(registry, ".:") {

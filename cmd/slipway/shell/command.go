@@ -150,14 +150,32 @@ func (s *Shell) NewCommand(v Command) *cobra.Command {
 // sameAs is the annotation of a command that does what another one does.
 const sameAs = "same as"
 
-// SameAs marks a command as the second way to do something. It works, but the help shows only the other one.
+// SameAs marks a command as the second way to do something. It works and has its own help, but lists of commands,
+// completion and the manual show only the other one.
 func SameAs(other string, c *cobra.Command) *cobra.Command {
 	c.Annotations = map[string]string{sameAs: other}
+	c.Hidden = true
 	return c
 }
 
-// OtherWay returns what SameAs was given for a command, or "".
-func OtherWay(c *cobra.Command) string { return c.Annotations[sameAs] }
+// OtherWay returns the listed command that does what c does, if SameAs has hidden c or a parent; otherwise "".
+func OtherWay(c *cobra.Command) string {
+	if other := c.Annotations[sameAs]; other != "" || !c.HasParent() {
+		return other
+	}
+	if parent := OtherWay(c.Parent()); parent != "" {
+		return parent + " " + c.Name()
+	}
+	return ""
+}
+
+// listedPath returns the command line by which the help knows a command.
+func listedPath(c *cobra.Command) string {
+	if other := OtherWay(c); other != "" {
+		return c.Root().Name() + " " + other
+	}
+	return c.CommandPath()
+}
 
 // NoArgs is for commands without arguments. An argument is usually a mistyped subcommand, so the error suggests one.
 func NoArgs(c *cobra.Command, args []string) error {

@@ -81,9 +81,9 @@ func UnsupportedCommands() map[string]string {
 		scaling  = "add and remove machines yourself, or let a pool do it; see docs/reference/pools.md"
 	)
 	return map[string]string{
-		"certs generate":      "the rack requests a certificate for each domain in a manifest; see: slipway certs",
-		"ssl":                 "to choose the certificate of a service, use: slipway certs use ID SERVICE",
-		"letsencrypt":         "choose the ACME CA with: slipway certs authority set",
+		"certs generate":      "the rack requests a certificate for each domain in a manifest; see: slipway rack certs",
+		"ssl":                 "to choose the certificate of a service, use: slipway rack certs use ID SERVICE",
+		"letsencrypt":         "choose the ACME CA with: slipway rack certs authority set",
 		"update":              packages,
 		"api":                 "the API is on the HTTPS port of the rack; GET /openapi.json describes it",
 		"config":              "config files belong in the manifest (configs); for variables, use: slipway env",

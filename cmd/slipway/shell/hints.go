@@ -49,7 +49,7 @@ func commandHint(c *cobra.Command, words []string) string {
 		}
 	}
 	if sub := subcommand(c, synonyms[words[0]]); sub != nil {
-		return "did you mean: " + sub.CommandPath() + "?"
+		return "did you mean: " + listedPath(sub) + "?"
 	}
 	if below := commandsBelow(c, words[0]); len(below) > 0 {
 		return "did you mean: " + strings.Join(below[:min(3, len(below))], ", or ") + "?"
@@ -58,10 +58,14 @@ func commandHint(c *cobra.Command, words []string) string {
 	for _, sub := range c.Commands() {
 		known = append(known, sub.Name())
 	}
-	if near := api.Nearest(words[0], known); near != "" {
-		return fmt.Sprintf("did you mean %q?", near)
+	switch near := subcommand(c, api.Nearest(words[0], known)); {
+	case near == nil:
+		return "see: " + c.CommandPath() + " --help"
+	case near.Hidden:
+		return "did you mean: " + listedPath(near) + "?"
+	default:
+		return fmt.Sprintf("did you mean %q?", near.Name())
 	}
-	return "see: " + c.CommandPath() + " --help"
 }
 
 // hintBelow names the command that some verbs lead to from c, or the help of the last one that they reach.
@@ -73,7 +77,7 @@ func hintBelow(c *cobra.Command, verbs []string) string {
 		}
 		c = sub
 	}
-	return "did you mean: " + c.CommandPath() + "?"
+	return "did you mean: " + listedPath(c) + "?"
 }
 
 // knownHint returns the hint for the longest command of another platform that a command line begins with, or "".
@@ -116,11 +120,11 @@ func subcommand(c *cobra.Command, name string) *cobra.Command {
 	return nil
 }
 
-// commandsBelow returns the commands with a name that are not directly in c, such as "slipway releases rollback".
+// commandsBelow returns the commands with a name that are not directly in c, such as "slipway apps undelete".
 func commandsBelow(c *cobra.Command, name string) []string {
 	var out []string
 	for _, sub := range c.Commands() {
-		if sub.Name() == "propose" { // it repeats the verbs of other commands
+		if sub.Hidden || sub.Name() == "propose" { // it repeats the verbs of other commands
 			continue
 		}
 		if found := subcommand(sub, name); found != nil && found.IsAvailableCommand() {

@@ -51,7 +51,7 @@ func (s *Shell) Execute(ctx context.Context, root *cobra.Command) error {
 	case known:
 		return &abandoned{left.work, s.timedOut(" waiting for " + left.work.What)}
 	}
-	return s.timedOut(fmt.Sprintf(" (%s); work that the rack has accepted continues, see: slipway operations", err))
+	return s.timedOut(fmt.Sprintf(" (%s); work that the rack has accepted continues, see: slipway apps operations", err))
 }
 
 func (s *Shell) timedOut(more string) error {

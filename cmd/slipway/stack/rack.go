@@ -144,7 +144,7 @@ func lacks(pool pools.Pool, ready int) string {
 		for _, m := range pool.Machines {
 			why = cmp.Or(m.Problem, why)
 		}
-		return fmt.Sprintf("%s (%s; see: slipway pools)", shell.Count(pool.Growth.Min-ready, "node"), shell.OneLine(why))
+		return fmt.Sprintf("%s (%s; see: slipway rack pools)", shell.Count(pool.Growth.Min-ready, "node"), shell.OneLine(why))
 	}
 	if pool.TargetProblem != "" {
 		return "the balancer to take the nodes (" + shell.OneLine(pool.TargetProblem) + ")"

@@ -17,8 +17,8 @@
 # Line 49, network_mode, left out: a process has its own namespaces.
 # Line 54, password, changed: it is a variable of the app.
 # Line 57, volumes, left out: a process cannot reach the files, sockets and devices of its node.
-# Line 58, volumes, changed: it is the volume cache, which begins WITHOUT your data; see slipway cp.
-# Line 66, volume_mount, changed: it is the volume agent-state, which begins WITHOUT your data; see slipway cp.
+# Line 58, volumes, changed: it is the volume cache, which begins WITHOUT your data; see slipway ps cp.
+# Line 66, volume_mount, changed: it is the volume agent-state, which begins WITHOUT your data; see slipway ps cp.
 # Line 70, template, changed: the service "db" has one address, which leads to all its copies.
 # Line 84-87, template, left out: only env, key, keyOrDefault, secret, nomadVar, service and nomadService are taken, without conditions and other functions; write the result under configs or variables.
 # Line 94, tags, left out: a middleware may keep strangers out, so the service is INTERNAL; see http.auth and whitelist, then remove internal.

@@ -1,0 +1,230 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) backupsCommand() *cobra.Command {
+	const long = "List the backups of the app's databases, of its volumes and of the whole app,\n" +
+		"and the period in which each database can be restored to any second.\n\n" +
+		"The rack backs up every database and volume each night, and tests each backup\n" +
+		"by restoring it. A backup that passes this test is called proved. To back up\n" +
+		"the rack itself, use `slipway rack backup`."
+	c := s.NewCommand(shell.Command{
+		Use: "backups", Short: "Back up and restore databases, volumes and whole apps", Long: long,
+		Example: "  slipway backups\n  slipway backups create\n  slipway backups restore database --at \"10m ago\"\n" +
+			"  slipway backups undo database",
+		Run: s.OnApp(s.listBackups),
+	})
+	c.AddCommand(
+		s.NewCommand(shell.Command{
+			Use: "list [NAME]", Short: "List backups, and how far back you can restore", Args: shell.Between(0, 1),
+			Long:    long + "\n\nNAME limits the list to one database, or to the volumes of one service.",
+			Example: "  slipway backups list\n  slipway backups list database", Run: s.OnApp(s.listBackups),
+		}),
+		s.NewCommand(shell.Command{
+			Use: "remove BACKUP", Short: "Remove a backup", Args: shell.Between(1, 1), Loss: s.anyBackupLoss,
+			Long: "Delete a backup. BACKUP is its ID, or the name of a backup of the whole app,\n" +
+				"which is deleted with all its parts. A volume backup's disk space is freed a\n" +
+				"few hours later. The rack also deletes the oldest backups automatically.",
+			Example: "  slipway backups remove KABCDEFGHIJ", Run: s.OnApp(s.deleteBackup),
+		}),
+		s.createBackupCommand(), s.restoreBackupCommand(), s.undoCommand(), s.getBackupCommand(), s.tryBackupCommand(),
+	)
+	return c
+}
+
+// backupList is the JSON output of `slipway backups`.
+type backupList struct {
+	Databases []api.Backup    `json:"databases"`
+	Volumes   []volumeBackup  `json:"volumes"`
+	App       []api.AppBackup `json:"app"`
+	Windows   []restoreWindow `json:"windows"`
+}
+
+// restoreWindow is a period in which a database can be restored to any second.
+type restoreWindow struct {
+	Resource api.ResourceName `json:"resource"`
+	api.Window
+}
+
+func (s CLI) listBackups(ctx context.Context, c shell.Call) error {
+	data, err := loadAppData(ctx, c.Rack, c.App)
+	if err == nil && len(c.Args) > 0 {
+		data, err = data.only(c.Args[0])
+	}
+	if err != nil {
+		return err
+	}
+	list := backupList{
+		Databases: append([]api.Backup{}, data.backups...), Volumes: backupsOfVolumes(data.volumes),
+		App: append([]api.AppBackup{}, data.whole...),
+	}
+	if list.Windows, err = restoreWindows(ctx, c, data.databases); err != nil {
+		return err
+	}
+	return s.Print(list, func() error { return s.printBackupList(c.App, &list) })
+}
+
+func restoreWindows(ctx context.Context, c shell.Call, databases []api.ResourceInfo) ([]restoreWindow, error) {
+	windows := []restoreWindow{}
+	for _, r := range databases {
+		archive, err := describeArchive(ctx, c.Rack, c.App, &r)
+		if err != nil {
+			return nil, err
+		}
+		if archive == nil {
+			continue
+		}
+		for _, w := range archive.Windows {
+			windows = append(windows, restoreWindow{r.Name, w})
+		}
+	}
+	return windows, nil
+}
+
+// printBackupList prints a table for each kind of backup that the app has.
+func (s CLI) printBackupList(app api.AppName, list *backupList) error {
+	gap := ""
+	for _, section := range []struct {
+		title string
+		rows  int
+		print func() error
+	}{
+		{"Restore to any second:", len(list.Windows), func() error { return s.printWindows(list.Windows) }},
+		{"Databases:", len(list.Databases), func() error { return s.printBackups(list.Databases, nil) }},
+		{"Volumes:", len(list.Volumes), func() error { return s.printVolumeBackups(list.Volumes) }},
+		{"Whole app:", len(list.App), func() error { return s.printAppBackups(list.App, nil) }},
+	} {
+		if section.rows == 0 {
+			continue
+		}
+		fmt.Fprintln(s.Out, gap+s.Paint(s.Out, shell.Bold, section.title))
+		if err := section.print(); err != nil {
+			return err
+		}
+		gap = "\n"
+	}
+	if gap == "" {
+		s.Say("There are no backups yet. To create one: slipway backups create -a %s", app)
+	}
+	return nil
+}
+
+func (s CLI) printWindows(all []restoreWindow) error {
+	return shell.List(s.Shell, all, nil, []string{"DATABASE", "SINCE", "WINDOW"}, func(w restoreWindow) []string {
+		return []string{string(w.Resource), s.Ago(w.From), w.String()}
+	})
+}
+
+func (s CLI) createBackupCommand() *cobra.Command {
+	var said kindFlags
+	name, base := "", false
+	var c *cobra.Command
+	c = s.NewCommand(shell.Command{
+		Use: "create [NAME]", Short: "Back up the whole app, a database or a service's volumes now",
+		Args: shell.Between(0, 1), Long: createBackupHelp,
+		Example: "  slipway backups create --name before-import\n  slipway backups create database\n" +
+			"  slipway backups create web",
+		Run: s.OnApp(func(ctx context.Context, call shell.Call) (err error) {
+			found := target{kind: wholeApp}
+			if len(call.Args) > 0 {
+				found, err = findTarget(ctx, call.Rack, call.App, call.Args[0], said)
+			}
+			if err == nil {
+				err = found.checkFlags(c)
+			}
+			switch {
+			case err != nil:
+				return err
+			case found.kind == oneDatabase:
+				return s.createResourceBackup(ctx, call.Rack, call.App, api.ResourceName(found.name), base)
+			case found.kind == serviceVolumes:
+				return s.createVolumeBackups(ctx, call.Rack, found.volumes)
+			}
+			return s.createAppBackup(ctx, call.Rack, call.App, name)
+		}),
+	})
+	said.add(c)
+	c.Flags().StringVar(&name, "name", "", "a name for a backup of the whole app")
+	c.Flags().BoolVar(&base, "base", false, "take a database's base backup for point-in-time restores instead")
+	return c
+}
+
+const createBackupHelp = "Back up now, in addition to the nightly backups. NAME is a database, a bucket,\n" +
+	"a service with volumes, or a volume's ID. Without NAME, all of the app's\n" +
+	"databases and volumes go into a single backup, and the rack keeps the seven\n" +
+	"newest of those.\n\n" +
+	"A service is frozen briefly, so that all its files are captured at the same\n" +
+	"moment. The rack tests each backup by restoring it next to the live data. The\n" +
+	"backup continues even if you press Ctrl-C."
+
+// ownerOfBackup returns what the backup with an ID or name belongs to.
+func (s CLI) ownerOfBackup(ctx context.Context, called string) (target, error) {
+	rack, app, err := s.Open(ctx)
+	if err != nil {
+		return target{}, err
+	}
+	data, err := loadAppData(ctx, rack, app)
+	if err != nil {
+		return target{}, err
+	}
+	switch owners := data.ownersOf(called); len(owners) {
+	case 0:
+		return target{}, api.NotFoundSee("backup", called, nil, "slipway backups -a "+string(app))
+	case 1:
+		return owners[0], nil
+	}
+	return target{}, api.Errorf(api.CodeConflict,
+		"%s is the ID of one backup and the name of another; remove that one by its ID, see: slipway backups -a %s",
+		called, app)
+}
+
+func (s CLI) anyBackupLoss(ctx context.Context, args []string) (string, error) {
+	switch owner, err := s.ownerOfBackup(ctx, args[0]); {
+	case err != nil:
+		return "", err
+	case owner.kind == oneDatabase:
+		return s.resourceBackupLoss(ctx, args)
+	case owner.kind == serviceVolumes:
+		return s.volumeBackupLoss(ctx, args)
+	}
+	return s.appBackupLoss(ctx, args)
+}
+
+func (s CLI) deleteBackup(ctx context.Context, c shell.Call) error {
+	switch owner, err := s.ownerOfBackup(ctx, c.Args[0]); {
+	case err != nil:
+		return err
+	case owner.kind == oneDatabase:
+		return s.deleteResourceBackup(ctx, c)
+	case owner.kind == serviceVolumes:
+		return s.deleteVolumeBackup(ctx, c.Args)
+	}
+	if err := s.deleteAppBackup(ctx, c); err != nil {
+		return err
+	}
+	return s.Print(map[string]any{"id": c.Args[0], "deleted": true}, shell.Nothing)
+}
+
+// askWhich is the error for a command that would otherwise have to guess which data to replace.
+func askWhich(ctx context.Context, c shell.Call, verb string) error {
+	data, err := loadAppData(ctx, c.Rack, c.App)
+	if err != nil {
+		return err
+	}
+	if len(data.names()) == 0 {
+		return api.Errorf(api.CodeNotFound, "app %s has no databases or volumes, so there is nothing to %s", c.App, verb)
+	}
+	choices := slices.Concat(data.names(), []string{"--all for the whole app"})
+	return shell.Usage("say what to %s in %s, as in `slipway backups %[1]s %[3]s`; the choices are: %s", verb, c.App,
+		choices[0], strings.Join(choices, ", "))
+}

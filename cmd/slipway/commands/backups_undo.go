@@ -1,0 +1,104 @@
+package commands
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"slipway/api"
+	"slipway/cmd/slipway/shell"
+)
+
+func (s CLI) undoCommand() *cobra.Command {
+	all, yes, generation := false, false, int32(0)
+	c := s.NewCommand(shell.Command{
+		Use: "undo NAME...|--all", Short: "Undo a restore, an upgrade or a give-up", Args: shell.Between(0, -1),
+		Long: undoHelp,
+		Example: "  slipway backups undo database\n  slipway backups undo --all\n" +
+			"  slipway backups undo database --generation 2\n  slipway backups undo database@2 web@1",
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) (err error) {
+			var back []reversion
+			switch {
+			case all && (len(c.Args) > 0 || generation != 0):
+				return shell.Usage("--all undoes the restore of the whole app, so it takes no name or generation")
+			case all:
+				back, err = findAppUndo(ctx, c)
+			case len(c.Args) == 0:
+				return askWhich(ctx, c, "undo")
+			default:
+				back, err = s.findUndo(ctx, c.Args, generation)
+			}
+			if err != nil {
+				return err
+			}
+			return s.askAndRevert(ctx, c.Rack, back, yes)
+		}),
+	})
+	c.Flags().BoolVar(&all, "all", false, "undo the last restore of the whole app")
+	c.Flags().Int32Var(&generation, "generation", 0, "generation to go back to (default: the previous one)")
+	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	return c
+}
+
+const undoHelp = "Switch back to the data that a restore, upgrade or give-up replaced. NAME is a\n" +
+	"database, a bucket, a service with volumes, or a volume's ID. It restarts on the\n" +
+	"node that holds the old data, and a database also returns to the version that\n" +
+	"it had then. The current data is kept for a day, so undoing NAME a second time\n" +
+	"brings it back.\n\n" +
+	"Each set of data is a generation, which `slipway volumes` lists. If there has\n" +
+	"been a restore, the default skips generations that a move left behind. To choose\n" +
+	"one, pass --generation, or write NAME@2.\n\n" +
+	"With several names or --all, the parts switch one right after the other, not at\n" +
+	"the same instant."
+
+// findUndo is findReverts, but refuses to go past the restore of a single path. That replaces no generation, so the
+// default would undo an earlier restore instead, and with it everything that was written since.
+func (s CLI) findUndo(ctx context.Context, names []string, generation int32) ([]reversion, error) {
+	for _, name := range names {
+		if generation != 0 || strings.Contains(name, "@") {
+			continue
+		}
+		_, v, err := s.findVolume(ctx, name, func(v *api.VolumeStatus) bool { return v.WayBack() != nil })
+		if err != nil {
+			return nil, err
+		}
+		if r := v.Restore; r.Patch() != nil && r.Status == api.RestoreDone && !r.Ended.Before(v.Current.Since) {
+			return nil, api.Errorf(api.CodeConflict, "the last restore of %s replaced only some files; to get them back, "+
+				"restore their path from the backup that was made before it, see: slipway backups list %[1]s -a %s",
+				name, v.App)
+		}
+	}
+	_, back, err := s.findReverts(ctx, names, generation)
+	return back, err
+}
+
+// findAppUndo returns the generations that the last restore of the whole app has replaced. It refuses if any part has
+// changed again since, because the parts would then not be from one moment.
+func findAppUndo(ctx context.Context, c shell.Call) (back []reversion, err error) {
+	data, err := loadAppData(ctx, c.Rack, c.App)
+	if err != nil {
+		return nil, err
+	}
+	parts := keep(data.records, func(v api.VolumeStatus) bool {
+		return v.Restore != nil && v.Restore.Set != "" && v.Restore.Status == api.RestoreDone
+	})
+	if len(parts) == 0 {
+		return nil, api.Errorf(api.CodeNotFound,
+			"app %s has no restore of the whole app to undo; to undo that of one part: slipway backups undo NAME", c.App)
+	}
+	last := slices.MaxFunc(parts, func(a, b api.VolumeStatus) int { return a.Restore.Ended.Compare(b.Restore.Ended) })
+	for _, v := range parts {
+		if v.Restore.Set == last.Restore.Set && v.Current.Number == v.Restore.Into.Number && v.Replaced() != nil {
+			back = append(back, reversion{v, v.Replaced()})
+		}
+	}
+	whole := func(b api.AppBackup) bool { return b.ID == last.Restore.Set && len(b.Members) == len(back) }
+	if !slices.ContainsFunc(data.whole, whole) {
+		return nil, api.Errorf(api.CodeConflict, "the restore of backup %s cannot be undone as a whole: a part has been "+
+			"replaced again since, or its old data or the backup is gone; name the parts instead, see: slipway volumes -a %s",
+			last.Restore.Set, c.App)
+	}
+	return back, nil
+}
