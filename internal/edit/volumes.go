@@ -189,8 +189,8 @@ func (d *document) composeVolume(service, dir string, old *document) error {
 	return nil
 }
 
-// composeSource returns the volume or the directory that an entry has in the Compose file. An anonymous volume cannot be
-// shared, so it gets a name.
+// composeSource returns the volume or the directory that an entry has in the Compose file. An anonymous volume cannot
+// be shared, so it gets a name.
 func (d *document) composeSource(m mount, old *document) (string, error) {
 	known := lookUp(old.root, "x-compose", "volumes")
 	i := slices.IndexFunc(names(known), func(source string) bool { return find(known, source).Value == m.source() })

@@ -11,6 +11,7 @@ import (
 
 	"slipway/api"
 	"slipway/internal/edit"
+	"slipway/internal/engines"
 	"slipway/internal/source/detect"
 	"slipway/manifest"
 )
@@ -83,7 +84,7 @@ func suppliedVariables(m *manifest.Manifest) (names []string) {
 	return names
 }
 
-func isSQL(r manifest.Resource) bool { return api.HasArchive(r.Type) }
+func isSQL(r manifest.Resource) bool { return engines.Of(r.Type).Detection.SQL }
 
 // GitFacts returns what git knows about a directory: the files such as .env that it tracks, and the day of the last
 // change if that is over a year ago. Outside a repository it knows nothing.

@@ -92,7 +92,7 @@ var foreign = []struct{ commands, hint string }{
 	{"pg:backups:restore", "see: slipway backups restore --help"},
 	{"pg:push, postgres import", "use: slipway resources import RESOURCE"},
 	{"pg:upgrade", "see: slipway resources upgrade --help"},
-	{"volumes create, volumes extend", "volumes are in the manifest (volumes); see docs/guides/volumes.md"},
+	{"volumes create, volumes extend", "use slipway volumes add PATH; see docs/guides/volumes.md"},
 	{"volumes snapshots", "use: slipway backups"},
 
 	{"certs:auto, certs add, certs create, rack certs add, rack certs create",

@@ -159,8 +159,8 @@ func directory(n *tree.Node) api.Mount {
 		at = strings.TrimSuffix(at, "/")
 	}
 	size, _ := values.ParseSize(n.Get("sizeLimit").String(""))
-	return api.Mount{ID: volumename.OfPath(n.Get("id").String(at)), Path: at, Memory: n.Get("medium").String("") == "Memory",
-		Size: size}
+	return api.Mount{ID: volumename.OfPath(n.Get("id").String(at)), Path: at,
+		Memory: n.Get("medium").String("") == "Memory", Size: size}
 }
 
 func (l *Loader) volume(spec *api.ServiceSpec, n *tree.Node) (api.Volume, bool) {
