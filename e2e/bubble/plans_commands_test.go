@@ -47,6 +47,7 @@ func TestPlanNamesAGuessedHookBeforeItFirstRuns(t *testing.T) {
 			strings.Contains(strings.ToLower(out), "no data is deleted") {
 			t.Fatalf("%v\n%s", err, out)
 		}
+		r.mentions("the guess that changed", out, "npm run migrate before each deployment (scripts.migrate in package.json)")
 		r.must(nil, r.onTerminal(deploy)) // the app runs that hook already
 
 		deploy = "slipway deploy -a shop " + nodeApp(`"db:up": "node copy-from-old-site.js --truncate", `).dir(r)
@@ -64,6 +65,18 @@ func TestPlanNamesAGuessedHookBeforeItFirstRuns(t *testing.T) {
 		written["Procfile"] = "release: release-succeeds\n"
 		r.must(nil, r.onTerminal("slipway deploy -a shop "+written.dir(r)))
 		r.manifestHas("shop", "release-succeeds")
+	})
+}
+
+func TestPlanAsksBeforeAPromotionBringsAGuessedHook(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		r.deploySource("shop", nodeApp(""))
+		r.deploySource("staging", nodeApp(`"migrate": "node migrate.js", `))
+		const promote = "slipway promote --from staging -a shop"
+		r.mentions("the question", r.onTerminal(promote), `"npm run migrate" for the first time`)
+		r.types(promote+" --yes", "npm run migrate (guessed from the source)")
+		r.deploySource("staging", nodeApp(`"migrate": "node migrate.js", "test": "true", `))
+		r.must(nil, r.onTerminal(promote))
 	})
 }
 

@@ -221,7 +221,8 @@ func planGuesses(before, after []api.Guess) (all []api.PlannedGuess) {
 	add := func(action api.PlanAction, guesses, unless []api.Guess) {
 		for _, g := range guesses {
 			if !slices.ContainsFunc(unless, func(other api.Guess) bool { return other.What == g.What }) {
-				all = append(all, api.PlannedGuess{Action: action, Guess: api.Guess{What: shortened(g.What), From: shortened(g.From)}})
+				g = api.Guess{What: shortened(g.What), From: shortened(g.From)}
+				all = append(all, api.PlannedGuess{Action: action, Guess: g})
 			}
 		}
 	}
