@@ -2,6 +2,7 @@ package bubble
 
 import (
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"slipway/api"
@@ -69,14 +70,13 @@ func TestPlanNamesAGuessedHookBeforeItFirstRuns(t *testing.T) {
 }
 
 func TestPlanAsksBeforeAPromotionBringsAGuessedHook(t *testing.T) {
-	inBubble(t, []string{"n1"}, func(r *rack) {
+	withStaging(t, func(r *rack, _ *atomic.Int64) {
 		r.deploySource("shop", nodeApp(""))
 		r.deploySource("staging", nodeApp(`"migrate": "node migrate.js", `))
-		const promote = "slipway promote --from staging -a shop"
-		r.mentions("the question", r.onTerminal(promote), `"npm run migrate" for the first time`)
-		r.types(promote+" --yes", "npm run migrate (guessed from the source)")
+		r.mentions("the question", r.onTerminal(promoteStaging), `"npm run migrate" for the first time`)
+		r.types(promoteStaging+" --yes", "npm run migrate (guessed from the source)")
 		r.deploySource("staging", nodeApp(`"migrate": "node migrate.js", "test": "true", `))
-		r.must(nil, r.onTerminal(promote))
+		r.must(nil, r.onTerminal(promoteStaging))
 	})
 }
 
