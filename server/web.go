@@ -102,7 +102,7 @@ func (s *Server) routes() http.Handler {
 		_, _ = w.Write(manifest.Schema()) // fails only if the client has left
 	})
 	mux.Handle(console.Path, console.New(console.Config{Conn: s.selfConn, Now: time.Now,
-		Log: s.cfg.Log.With("part", "console"), Read: s.uploadReader(), Uploads: filepath.Join(s.cfg.Dir, "console"),
+		Log: s.cfg.Log.With("part", "console"), Uploads: filepath.Join(s.cfg.Dir, "console"),
 		Manual: s.cfg.Manual}))
 	mux.Handle("POST "+git.HookPath, s.git.Hooks(s.passHint))
 	mux.HandleFunc("GET "+state.PreviewGuardPath, s.control.GuardPreviews)

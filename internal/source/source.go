@@ -173,15 +173,7 @@ func Send(
 	if err != nil {
 		return "", err
 	}
-	tellSecrets(s, p.secrets)
-	tellBrokenScripts(s, p.crlf)
-	if src.modes != nil && src.modes.unknown != nil {
-		s.Say("warning: git does not say which files are executable or links (%s); only scripts and programs are "+
-			"sent as executable", src.modes.unknown)
-	}
-	if len(p.setuid) > 0 {
-		s.Say("warning: set-user-ID bits are not sent: %s; set them in the Dockerfile: RUN chmod u+s FILE", firstOf(p.setuid))
-	}
+	src.warn(s, p)
 	digest := p.digest
 	err = s.Step("Uploading source", func() (string, error) {
 		if has, err := rack.HasSource(ctx, app, digest); err != nil || has {
@@ -195,6 +187,32 @@ func Send(
 		return "", err
 	})
 	return digest, err
+}
+
+// Warn says what Send would say about the files of a directory.
+func Warn(ctx context.Context, s Terminal, dir string, m ManifestFile) error {
+	src, err := open(dir, m, nil)
+	if err != nil || src == nil {
+		return err
+	}
+	p, err := src.digest(ctx)
+	if err == nil {
+		src.warn(s, p)
+	}
+	return err
+}
+
+// warn points out packed files that probably should not be sent as they are.
+func (s *source) warn(t Terminal, p packed) {
+	tellSecrets(t, p.secrets)
+	tellBrokenScripts(t, p.crlf)
+	if s.modes != nil && s.modes.unknown != nil {
+		t.Say("warning: git does not say which files are executable or links (%s); only scripts and programs are "+
+			"sent as executable", s.modes.unknown)
+	}
+	if len(p.setuid) > 0 {
+		t.Say("warning: set-user-ID bits are not sent: %s; set them in the Dockerfile: RUN chmod u+s FILE", firstOf(p.setuid))
+	}
 }
 
 // upload sends what the rack does not have of a source, or else all of it. kept is how much was left out.

@@ -5,7 +5,6 @@ import (
 	"io"
 
 	"slipway/api"
-	"slipway/api/client"
 )
 
 // Upload is a source that is unpacked on a server: from a browser, the API or a git host.
@@ -40,8 +39,6 @@ type Source struct {
 	// Set are the variables that the app must get for it.
 	Set   map[string]string
 	Notes []string
-	// Send packs and uploads the files that a build needs. The app must exist.
-	Send func(ctx context.Context, rack *client.Client) (digest string, warnings []string, err error)
-	// Pack returns these files as an archive instead; nil if it needs none.
+	// Pack returns the files that a build needs as an archive; nil if it needs none.
 	Pack func(ctx context.Context) (io.ReadCloser, error)
 }

@@ -34,9 +34,8 @@ type Config struct {
 	Conn grpc.ClientConnInterface
 	Now  func() time.Time
 	Log  *slog.Logger
-	// Read reads the sources that browsers send; nil refuses them.
-	Read uploads.Reader
-	// Uploads is a directory for these sources, which New empties; "" uses that of the system for temporary files.
+	// Uploads is a directory for the sources that browsers send, which New empties; "" uses that of the system
+	// for temporary files.
 	Uploads string
 	// Manual has the pages of the manual, in Markdown; nil for none.
 	Manual fs.FS

@@ -105,12 +105,14 @@ func askNewCompose(l *call) (*form, error) {
 func (l *call) uploadForm(f *form) *form {
 	f.Upload = true
 	f.do = func() (outcome, error) {
-		app := api.AppName(l.field("name"))
-		if err := api.CheckName("app", string(app)); err != nil {
+		d, err := l.uploaded()
+		switch {
+		case err != nil:
 			return outcome{}, err
+		case l.upload.Files == 0:
+			return l.newApp(func(api.AppName) error { return nil })
 		}
-		d := deploy{call: l, form: f, name: app, release: api.ReleaseInfo{ID: noRelease}, create: true}
-		return d.run()
+		return l.deployNewApp(d)
 	}
 	return l.newAppForm(f, "")
 }

@@ -67,7 +67,7 @@ func look(t *testing.T, f *fakeRack) (*browser.Browser, string) {
 // lookAt is look for any control API, with a clock that stands still.
 func lookAt(t *testing.T, conn *grpc.ClientConn, now time.Time) (*browser.Browser, string) {
 	server := httptest.NewUnstartedServer(open(Config{Conn: conn, Now: func() time.Time { return now },
-		Log: slog.New(slog.DiscardHandler), Read: readNothing, Manual: docs.Manual, Uploads: t.TempDir()}, os.DirFS("files")))
+		Log: slog.New(slog.DiscardHandler), Manual: docs.Manual, Uploads: t.TempDir()}, os.DirFS("files")))
 	server.EnableHTTP2 = true
 	server.StartTLS()
 	t.Cleanup(server.CloseClientConnections)
@@ -117,7 +117,7 @@ func TestPages(t *testing.T) {
 // TestDialogs: a form opens over its page, and keeps what was typed and chosen when it is refused.
 func TestDialogs(t *testing.T) {
 	need.Time(t)
-	f := &fakeRack{refusals: map[string]error{"CreateBuild": api.Errorf(api.CodeInvalid, "required env: KEY")}}
+	f := &fakeRack{refusals: map[string]error{"Deploy": api.Errorf(api.CodeInvalid, "required env: KEY")}}
 	b, console := look(t, f)
 	b.Look(1440, false)
 	b.Go(console + "apps/shop/variables")

@@ -3,7 +3,6 @@ package console
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"fmt"
 	"html"
 	"log/slog"
@@ -20,9 +19,7 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/api/client"
 	"slipway/docs"
-	"slipway/internal/uploads"
 	"slipway/raftstore/state"
 	"slipway/raftstore/state/statetest"
 	"slipway/server/auth"
@@ -97,14 +94,9 @@ type user struct {
 	secret string
 }
 
-// readNothing is a Reader that looks at no file.
-func readNothing(context.Context, uploads.Upload) (*uploads.Source, error) {
-	return &uploads.Source{Send: func(context.Context, *client.Client) (string, []string, error) { return "", nil, nil }}, nil
-}
-
 func newUser(t *testing.T) (user, *fakeRack) {
 	f := &fakeRack{now: time.Now(), sound: true}
-	c := New(Config{Conn: serveRack(t, f), Now: time.Now, Log: slog.New(slog.DiscardHandler), Read: readNothing,
+	c := New(Config{Conn: serveRack(t, f), Now: time.Now, Log: slog.New(slog.DiscardHandler),
 		Manual: docs.Manual, Uploads: t.TempDir()})
 	c.hurry = time.Minute // the machine may be busy
 	return user{t, c, "admin"}, f
@@ -176,7 +168,7 @@ var callers = []string{"admin", "deployer", "viewer", "deployer-of-shop", "deplo
 func guarded(t *testing.T) (map[string]user, *fakeRack) {
 	f, s, users := &fakeRack{now: time.Now(), sound: true, tokens: map[string]api.Token{}}, statetest.NewWith(t, statetest.Options{Clock: time.Now}), map[string]user{}
 	c := New(Config{Conn: serveRack(t, f, auth.NewGuard(s, time.Now).ServerOptions(nil)...), Now: time.Now,
-		Log: slog.New(slog.DiscardHandler), Read: readNothing, Manual: docs.Manual, Uploads: t.TempDir()})
+		Log: slog.New(slog.DiscardHandler), Manual: docs.Manual, Uploads: t.TempDir()})
 	for _, name := range callers[:len(callers)-1] {
 		role, app, _ := strings.Cut(name, "-of-")
 		secret, token := auth.NewSecret(), state.Token{ID: name, Name: name, Role: role}

@@ -2,6 +2,7 @@ package console
 
 import (
 	"slipway/api"
+	"slipway/api/client"
 	"slipway/internal/templates"
 )
 
@@ -44,16 +45,11 @@ func askNewTemplate(l *call) (*form, error) {
 		f.Warnings = project.Warnings
 	}
 	f.do = func() (outcome, error) {
-		name := api.AppName(l.field("name"))
-		d := deploy{call: l, form: f, name: name, release: api.ReleaseInfo{ID: noRelease}, create: true}
-		set, _, err := l.pasted("variables")
-		if err = firstError(api.CheckName("app", string(d.name)), err); err == nil {
-			d.project, err = templates.Convert(t, templates.Options{Set: set, Updates: l.field("updates") != ""})
+		o, err := l.deployNewApp(client.Deploy{Template: l.query("name"), Updates: l.field("updates") != ""})
+		if api.CodeOf(err) == api.CodeInvalid {
+			err = api.Errorf(api.CodeInvalid, "%s", templates.Explain(err))
 		}
-		if err != nil {
-			return outcome{}, err
-		}
-		return d.run()
+		return o, err
 	}
 	return f, nil
 }

@@ -25,8 +25,7 @@ const (
 // upload is the files of a form, in a directory of their own.
 type upload struct {
 	uploads.Dir
-	read uploads.Reader
-	err  error // why it is not whole
+	err error // why it is not whole
 }
 
 // digest stands for the names, modes and contents of an upload, in whatever order they came. u may be nil.
@@ -45,7 +44,7 @@ func (c *Console) receive(w http.ResponseWriter, l *call) (u *upload, err error)
 		return nil, api.Errorf(api.CodeExhausted,
 			"this server is already handling %d uploads, which is its limit; try again shortly", uploads.ConcurrentMax)
 	}
-	u = &upload{read: c.cfg.Read}
+	u = &upload{}
 	if err := u.Create(c.cfg.Uploads); err != nil {
 		return u, fmt.Errorf("create a directory for the upload: %w", err)
 	}

@@ -3,9 +3,13 @@ package console
 import (
 	"archive/tar"
 	"archive/zip"
+	"bufio"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
+	"errors"
+	"io"
 	"io/fs"
 	"net/http"
 	"net/url"
@@ -14,6 +18,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
 	"slipway/api"
 	"slipway/api/pb"
@@ -46,22 +53,54 @@ func zipOf(name, content string) file {
 	return file{"archive", "shop.zip", b.String()}
 }
 
+// Deploy records a request with its whole archive, as if it were one message.
+func (f *fakeRack) Deploy(stream grpc.ClientStreamingServer[pb.DeployRequest, pb.Document]) error {
+	whole := &pb.DeployRequest{}
+	for {
+		part, err := stream.Recv()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return err
+		}
+		part.Chunk = append(whole.Chunk, part.GetChunk()...)
+		proto.Merge(whole, part)
+	}
+	_, err := f.record(stream.Context(), whole, &grpc.UnaryServerInfo{FullMethod: "Deploy"},
+		func(context.Context, any) (any, error) { return nil, nil })
+	if err != nil {
+		return err
+	}
+	return stream.SendAndClose(pb.Doc(api.DeployStarted{Build: "B16"}))
+}
+
+// sourceOf returns the named file of a request, and the files that the rack would unpack. * marks executable ones.
+func sourceOf(t *testing.T, r *pb.DeployRequest) string {
+	var dir uploads.Dir
+	defer func() { _ = dir.Remove() }()
+	if err := cmp.Or(dir.Create(t.TempDir()), dir.Unpack("", bufio.NewReader(bytes.NewReader(r.GetChunk())))); err != nil {
+		t.Fatal(err)
+	}
+	text, err := dir.Finish(r.GetFile(), "")
+	text += ":"
+	err = cmp.Or(err, fs.WalkDir(os.DirFS(dir.Path()), ".", func(name string, d fs.DirEntry, err error) error {
+		if info, _ := d.Info(); !d.IsDir() {
+			text += " " + name + map[bool]string{true: "*"}[info.Mode()&0o100 != 0]
+		}
+		return err
+	}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text
+}
+
 func TestUploadsAreUnpackedInsideTheirDirectory(t *testing.T) {
 	u, f := newUser(t)
 	outside, got := t.TempDir(), ""
 	if err := os.WriteFile(filepath.Join(outside, "key"), []byte("x"), 0o600); err != nil {
 		t.Fatal(err)
-	}
-	u.c.cfg.Read = func(ctx context.Context, up uploads.Upload) (*uploads.Source, error) {
-		got = up.File + ":"
-		err := fs.WalkDir(os.DirFS(up.Dir), ".", func(name string, d fs.DirEntry, err error) error {
-			if info, _ := d.Info(); !d.IsDir() {
-				got += " " + name + map[bool]string{true: "*"}[info.Mode()&0o100 != 0]
-			}
-			return err
-		})
-		src, _ := readNothing(ctx, up)
-		return src, err
 	}
 	cut := tarOf("a", "b")
 	cut.content = cut.content[:len(cut.content)-6]
@@ -75,6 +114,7 @@ func TestUploadsAreUnpackedInsideTheirDirectory(t *testing.T) {
 		{files: []file{{"archive", "compose.prod.yaml", "services:"}}, has: "compose.prod.yaml: compose.prod.yaml"},
 		{files: []file{tarOf("./a", "in -> a", "out -> "+outside+"/key", "up -> ..", "self -> .", "far -> self/..")},
 			has: ": a in* self*"},
+		{files: []file{{"folder", "shop/app/a", ""}}, has: ": app/a"},
 		{files: []file{tarOf("shop/a", "shop/b -> ../shop/a")}, has: ": a"},
 		{files: []file{tarOf("../a")}, refusal: "is outside its directory"},
 		{files: []file{tarOf(outside + "/a")}, refusal: "is outside its directory"},
@@ -94,7 +134,7 @@ func TestUploadsAreUnpackedInsideTheirDirectory(t *testing.T) {
 			answers(t, w, http.StatusBadRequest, c.refusal, `value="shop"`, "!"+u.c.cfg.Uploads)
 			calls(t, f)
 		} else {
-			calls(t, f, "CreateApp", "CreateBuild")
+			got = sourceOf(t, calls(t, f, "CreateApp", "Deploy")[1].request.(*pb.DeployRequest))
 		}
 		if got != c.has {
 			t.Errorf("the source has %q, want %q", got, c.has)
@@ -109,25 +149,22 @@ func TestUploadsAreUnpackedInsideTheirDirectory(t *testing.T) {
 		http.StatusBadRequest, "is not in the source")
 }
 
-// TestARefusedBuildGoesOnAsTheNewApp: the app exists by then, so the form must not try to create it again.
-func TestARefusedBuildGoesOnAsTheNewApp(t *testing.T) {
+// TestARefusedSourceLeavesNoApp: the same form can then be sent again.
+func TestARefusedSourceLeavesNoApp(t *testing.T) {
 	u, f := newUser(t)
-	f.refusals = map[string]error{"CreateBuild": api.Errorf(api.CodeInvalid, "required env: KEY")}
+	f.refusals = map[string]error{"Deploy": api.Errorf(api.CodeInvalid, "required env: KEY")}
 	w := u.post("new/compose", filled(u.get("new/compose"), url.Values{"name": {"shop"}, "compose": {"services:"}, "variables": {"A=1"}}))
-	answers(t, w, http.StatusBadRequest, "was created, but not deployed: required env: KEY", "A=1</textarea>",
-		`action="/console/apps/shop/deploy"`, `name="seen" value="R15"`)
-	if set := calls(t, f, "CreateApp", "SetEnv", "CreateBuild")[1].request.(*pb.SetEnvRequest); set.GetIfRelease() != "none" {
-		t.Errorf("the variables are set with %v", set)
-	}
+	answers(t, w, http.StatusBadRequest, "env: KEY", "A=1</textarea>", `action="/console/new/compose"`)
+	calls(t, f, "CreateApp", "SetEnv", "Deploy", "DeleteApp")
 }
 
 func TestOtherFilesAreAnotherForm(t *testing.T) {
 	u, f := newUser(t)
-	f.refusals = map[string]error{"CreateBuild": api.Errorf(api.CodeUnavailable, "no answer")}
+	f.refusals = map[string]error{"Deploy": api.Errorf(api.CodeUnavailable, "no answer")}
 	fields := filled(u.get("apps/shop/deploy"), nil)
 	send := func(files ...file) []string {
 		answers(t, u.post("apps/shop/deploy", fields, files...), http.StatusServiceUnavailable)
-		return requestIDs(calls(t, f, "CreateBuild"))
+		return requestIDs(calls(t, f, "Deploy"))
 	}
 	a, b := file{"folder", "shop/a", "1"}, file{"folder", "shop/b", "2"}
 	first := send(a, b)
