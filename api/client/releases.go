@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 
 	"slipway/api"
@@ -115,7 +116,7 @@ const PreviousRelease = "previous"
 // the rack chooses PreviousRelease.
 func (c *Client) Rollback(ctx context.Context, app api.AppName, release string) (api.Deployment, error) {
 	return one[api.Deployment](c.rpc.Rollback(ctx,
-		&pb.ObjectRequest{App: string(app), Id: release, RequestId: requestID()}))
+		&pb.ObjectRequest{App: string(app), Id: cmp.Or(release, PreviousRelease), RequestId: requestID()}))
 }
 
 // RollbackCode is Rollback with the environment of the active release.
@@ -124,7 +125,7 @@ func (c *Client) RollbackCode(ctx context.Context, app api.AppName, release stri
 		return api.Deployment{}, err
 	}
 	return one[api.Deployment](c.rpc.Rollback(ctx,
-		&pb.ObjectRequest{App: string(app), Id: release, CodeOnly: true, RequestId: requestID()}))
+		&pb.ObjectRequest{App: string(app), Id: cmp.Or(release, PreviousRelease), CodeOnly: true, RequestId: requestID()}))
 }
 
 // codeRollbackFormat is the first format of a rack that rolls back the code alone.

@@ -324,3 +324,11 @@ func TestDeployOfNamesThatAreClose(t *testing.T) {
 		t.Errorf("a slip: exit code %d, %s", r.code, r.err)
 	}
 }
+
+// TestReleasesRollbackRefusesAnEmptyRelease: that is what a script passes if its variable is not set.
+func TestReleasesRollbackRefusesAnEmptyRelease(t *testing.T) {
+	r := newCLI(t).run("releases", "rollback", "", "-a", "hello")
+	if r.code != shell.ExitUsage || !strings.Contains(r.err, "the release is empty") {
+		t.Errorf("exit code %d: %s", r.code, r.err)
+	}
+}

@@ -1,7 +1,6 @@
 package control
 
 import (
-	"cmp"
 	"context"
 
 	"slipway/api"
@@ -226,12 +225,16 @@ func (s *Server) DiffReleases(ctx context.Context, r *pb.DiffReleasesRequest) (*
 }
 
 // Rollback creates a new release with the build of an old one, and deploys it. It gets the environment of the old one
-// too, unless the request is for the code alone. Without an ID, it returns to the last release that was live and has
+// too, unless the request is for the code alone. The ID "previous" names the last release that was live and has
 // another build or other variables than the active one.
 func (s *Server) Rollback(ctx context.Context, r *pb.ObjectRequest) (*api.Deployment, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
 		return nil, err
+	}
+	if r.GetId() == "" { // CLIs up to version 0.3 send this for a script's empty variable
+		return nil, api.Errorf(api.CodeInvalid, "no release is named; name one, or %q for the one that was live before; "+
+			"list them with: slipway releases -a %s", previousRelease, a.Name)
 	}
 	req := s.request(ctx, r.GetRequestId())
 	id := req.ids.Release()
@@ -240,7 +243,7 @@ func (s *Server) Rollback(ctx context.Context, r *pb.ObjectRequest) (*api.Deploy
 			return d, nil
 		}
 	}
-	old, err := s.findRelease(v, a, cmp.Or(r.GetId(), previousRelease))
+	old, err := s.findRelease(v, a, r.GetId())
 	if err != nil {
 		return nil, err
 	}

@@ -83,6 +83,9 @@ configs:
 			t.Errorf("%s: %v are the same, want %v", c.what, same, c.same)
 		}
 	}
+	if _, err := s.Rollback(t.Context(), &pb.ObjectRequest{App: "shop"}); api.CodeOf(err) != api.CodeInvalid {
+		t.Errorf("a rollback with an empty release: %v", err)
+	}
 	back, err := s.Rollback(t.Context(), &pb.ObjectRequest{App: "shop", Id: string(first)})
 	if err != nil {
 		t.Fatal(err)
