@@ -93,10 +93,16 @@ func TestTheLifeOfAnApp(t *testing.T) {
 	a.says(10, "env set BROKEN=misconfigured --promote", "cannot go on: misconfigured", "is active again")
 	a.answers("/cgi-bin/guests", "rows: ada files: ada end")
 
-	a.says(0, "apps backup", "proved: database, volumes of web")
+	a.says(0, "backups create", "proved: database, volumes of web")
 	a.answers("/cgi-bin/guests?bob", "rows: ada bob files: ada bob end")
-	a.says(0, "apps restore --yes", "OK")
+	a.Await("window of the database", time.Minute, func() (string, bool) {
+		list := a.Must("backups", "-a", "guestbook")
+		return list, strings.Contains(list, "Restore to any second:\nDATABASE")
+	})
+	a.says(0, "backups restore --all --yes", "OK")
 	a.answers("/cgi-bin/guests", "rows: ada files: ada end")
+	a.says(0, "backups undo --all --yes", "Reverting database... OK", "Reverting web... OK")
+	a.answers("/cgi-bin/guests", "rows: ada bob files: ada bob end")
 }
 
 // isVisited reads the guestbook, and then looks at the app in the console.

@@ -64,7 +64,7 @@ func (s CLI) findUndo(ctx context.Context, names []string, generation int32) ([]
 		if err != nil {
 			return nil, err
 		}
-		if r := v.Restore; r.Patch() != nil && r.Status == api.RestoreDone && !r.Ended.Before(v.Current.Since) {
+		if restoredInPlace(&v) {
 			return nil, api.Errorf(api.CodeConflict, "the last restore of %s replaced only some files; to get them back, "+
 				"restore their path from the backup that was made before it, see: slipway backups list %[1]s -a %s",
 				name, v.App)
@@ -72,6 +72,13 @@ func (s CLI) findUndo(ctx context.Context, names []string, generation int32) ([]
 	}
 	_, back, err := s.findReverts(ctx, names, generation)
 	return back, err
+}
+
+// restoredInPlace reports whether the last change of a volume was a restore of files into the generation in use.
+func restoredInPlace(v *api.VolumeStatus) bool {
+	r := v.Restore
+	return r != nil && r.Files != nil && r.Files.Path != "" && r.Status == api.RestoreDone &&
+		!r.Ended.Before(v.Current.Since)
 }
 
 // findAppUndo returns the generations that the last restore of the whole app has replaced. It refuses if any part has

@@ -14,7 +14,8 @@ func (s CLI) buildsCommand() *cobra.Command {
 	limit := 0
 	list := func(ctx context.Context, _ []string) error { return s.listBuilds(ctx, limit) }
 	c := s.NewCommand(shell.Command{
-		Use: "builds", Short: "List an app's builds", Example: "  slipway builds\n  slipway builds logs BABCDEFGHIJ",
+		Use: "builds", Short: "List builds, or build and test without deploying",
+		Example: "  slipway builds\n  slipway builds logs BABCDEFGHIJ",
 		Long: "List the app's builds, newest first, with the status and duration of each and\n" +
 			"the release that it created. To read a build log, run `slipway builds logs`.",
 		Run: list,

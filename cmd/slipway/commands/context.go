@@ -11,7 +11,7 @@ import (
 func (s CLI) contextCommand() *cobra.Command {
 	list := func(context.Context, []string) error { return s.listContexts() }
 	c := s.NewCommand(shell.Command{
-		Use: "context", Aliases: []string{"racks"}, Short: "Manage the racks that you are logged in to", Run: list,
+		Use: "context", Aliases: []string{"racks"}, Short: "Switch between racks, and log out", Run: list,
 		Long: "List the racks that you are logged in to. Commands use the current rack unless\n" +
 			"you pass -r.",
 		Example: "  slipway context\n  slipway context use production",

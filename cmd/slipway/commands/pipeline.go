@@ -16,7 +16,7 @@ import (
 
 func (s CLI) pipelineCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
-		Use: "pipeline", Short: "Show and set an app's deployment gates", Run: s.showPipeline,
+		Use: "pipeline", Short: "Set deployment gates, and propose and approve changes", Run: s.showPipeline,
 		Long: "Show where an app gets its builds from, and its gates: the conditions that a\n" +
 			"deployment must meet, such as a second person's approval. Only admins can\n" +
 			"change these settings.",

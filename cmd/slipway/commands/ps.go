@@ -21,7 +21,7 @@ func (s CLI) psCommand() *cobra.Command {
 		return s.listProcesses(ctx, f, everywhere)
 	}
 	c := s.NewCommand(shell.Command{
-		Use: "ps", Short: "List and stop processes", Run: list,
+		Use: "ps", Short: "List processes and services, copy files and forward ports", Run: list,
 		Long: "List the app's processes. A process is one container: a copy of a service, a\n" +
 			"one-off command, a timer's run or a build. Pass --all to include processes that\n" +
 			"have exited.",
