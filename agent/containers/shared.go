@@ -92,11 +92,11 @@ func openSubdirectory(volume, sub string, anyUser bool) (*os.File, error) {
 	return root.OpenFile(sub, os.O_RDONLY|unix.O_DIRECTORY, 0)
 }
 
-// forAnyUser reports whether every user may write to a volume that starts empty. The first process to mount it may run
-// as root, while its workers or another service do not. Compose services get Docker's behavior, and resources their
-// image's.
+// forAnyUser reports whether every user may write to a volume that starts empty. The first process to mount a shared
+// volume may run as root, while another service does not. A root service's own volume stays closed, because programs
+// such as sshd refuse a world-writable directory. Compose services get Docker's behavior, and resources their image's.
 func forAnyUser(a *api.Assignment, v api.Volume) bool {
-	return v.AnyUser || v.Kept() && !v.ReadOnly && a.Spec.Docker == "" && a.Spec.Resource == ""
+	return v.AnyUser || v.Shared && v.Kept() && !v.ReadOnly && a.Spec.Docker == "" && a.Spec.Resource == ""
 }
 
 // openVolumes does what forAnyUser says, after the runtime has created the volumes. A failure does not keep the process

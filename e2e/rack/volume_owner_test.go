@@ -15,7 +15,7 @@ const volumeUsers = `volumes: {media: {}}
 services:
   named: {build: ., user: app, volumes: [/own, /full, "media:/media"], %[1]s}
   numeric: {build: ., user: "2000", volumes: ["media:/media", "media/thumbs:/thumbs"], %[1]s}
-  admin: {build: ., volumes: ["media:/media"], hooks: {before-promote: [leave, /media/hook, x]}, %[1]s}
+  admin: {build: ., volumes: [/keys, "media:/media"], hooks: {before-promote: [leave, /media/hook, x]}, %[1]s}
   prepared:
     {build: ., user: app, volumeOptions: [&claim {persistentVolumeClaim: {id: a, mountPath: /a}}], %[1]s,
      initContainer: {image: busybox, command: touch /a/init, volumeOptions: [*claim]}}
@@ -42,6 +42,9 @@ func newVolumesAreWritable(t *testing.T, r *rack) {
 			t.Fatalf("the directories of volume %s are %q", volume, found)
 		}
 		return found[0]
+	}
+	if info, err := os.Stat(onDisk("keys")); err != nil || info.Mode().Perm() != 0o755 {
+		t.Errorf("the volume of a service that runs as root is open to others: %v, %v", info, err)
 	}
 	empty, full := onDisk("own"), onDisk("full")
 	if owner := ownerOf(t, empty); owner != 1000 {
