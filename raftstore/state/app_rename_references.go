@@ -16,6 +16,7 @@ func (r *renaming) followReferences() {
 	follow(table.Values(c.volumes, ""), r.inVolume, c.saveVolume)
 	follow(c.AllBackups(), r.inBackup, c.saveBackup)
 	follow(c.DeletedApps(), r.inDeletedApp, c.saveDeletedApp)
+	follow(table.Values(c.deployments, ""), r.inDeployment, c.saveDeployment)
 	follow(table.Values(c.proposals, ""), r.inProposal, c.saveProposal)
 	follow(table.Values(c.channels, ""), r.inChannel, c.saveChannel)
 	follow(c.AllShared(), func(s *Shared) bool { return r.inName(&s.RefusedBy) }, c.saveShared)
@@ -58,8 +59,15 @@ func (r *renaming) inRecovery(recovery *Recovery) bool {
 	return inEach(&recovery.Comebacks, func(c *api.Comeback) bool { return r.inName(&c.App) })
 }
 
+func (r *renaming) inDeployment(d *api.Deployment) bool { return inOptional(&d.Plan, r.inPlan) }
+
+func (r *renaming) inPlan(p *api.DeploymentPlan) bool {
+	return inOptional(&p.Migration, func(m *api.PlannedMigration) bool { return r.inName(&m.App) })
+}
+
 func (r *renaming) inProposal(p *Proposal) bool {
 	return anyOf(
+		inOptional(&p.Plan, r.inPlan),
 		r.inName(&p.Change.From),
 		inOptional(&p.Trial, func(t *api.Trial) bool { return r.inName(&t.Clone) }),
 	)
@@ -84,6 +92,7 @@ func (r *renaming) inDeletedApp(d *DeletedApp) bool {
 		inOptional(&d.App.Preview, func(p *api.PreviewOf) bool { return r.inName(&p.App) }),
 		inOptional(&d.App.Pipeline, func(p *api.Pipeline) bool { return r.inName(&p.From) }),
 		inEach(&d.Releases, func(release *api.Release) bool { return r.inRelease(release, user) }),
+		inEach(&d.Deployments, r.inDeployment),
 		inEach(&d.Backups, r.inBackup),
 		inEach(&d.Volumes, func(record **api.VolumeRecord) bool { return inOptional(record, r.inVolume) }),
 	)
