@@ -31,6 +31,7 @@ var documents = map[string]reflect.Type{
 	"CreateBuildRequest.options":               reflect.TypeFor[api.BuildOptions](),
 	"CreateBuildRequest.project":               reflect.TypeFor[api.Project](),
 	"CreateBuildRequest.held":                  reflect.TypeFor[api.Held](),
+	"WhatIfRequest.held":                       reflect.TypeFor[api.Held](),
 	"ChangeManifestRequest.changes":            reflect.TypeFor[api.ManifestChange](),
 	"SetPipelineRequest.pipeline":              reflect.TypeFor[api.Pipeline](),
 	"ProposeRequest.change":                    reflect.TypeFor[api.ProposedChange](),
