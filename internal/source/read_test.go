@@ -3,6 +3,7 @@ package source
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -161,6 +162,53 @@ func TestAComposeFileForDevelopmentAddsNoDatabaseToALiveApp(t *testing.T) {
 			m, _ := deployed(t, Request{Dir: writeTree(t, dir, c.later), Known: known})
 			mentions(t, m.Text, c.manifest)
 			mentions(t, strings.Join(m.BuildNotes(), "\n"), c.note)
+		})
+	}
+}
+
+// TestALiveAppKeepsItsDatabaseWhenALibraryWantsAnotherURL: SQLAlchemy makes a new app's database get another name.
+func TestALiveAppKeepsItsDatabaseWhenALibraryWantsAnotherURL(t *testing.T) {
+	const (
+		plain   = "import os\nfrom flask import Flask\napp = Flask(__name__)\n"
+		flask   = "Flask\ngunicorn\n"
+		renamed = "DATABASE_URL=postgresql://${SQL_USER}"
+	)
+	alchemy := tree{
+		"requirements.txt": flask + "psycopg2\nSQLAlchemy\n",
+		"app.py":           plain + "import sqlalchemy\nengine = sqlalchemy.create_engine(os.environ['DATABASE_URL'])\n",
+	}
+	without := tree{"requirements.txt": flask, "app.py": plain}
+	for name, c := range map[string]struct {
+		first tree
+		add   string
+		keeps bool
+	}{
+		"added by the user":  {first: without, add: "postgres", keeps: true},
+		"of another type":    {first: without, add: "mysql", keeps: true},
+		"guessed":            {first: tree{"requirements.txt": flask + "psycopg2\n", "app.py": plain}, keeps: true},
+		"no database before": {first: without},
+		"from the start":     {first: alchemy},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := writeTree(t, t.TempDir(), c.first)
+			before, known := deployed(t, Request{Dir: dir})
+			if c.add != "" {
+				add := []api.ManifestChange{{Kind: api.AddResource, Type: c.add}}
+				before, known = deployed(t, Request{Dir: dir, Known: known, Changes: add})
+			}
+			m, _ := deployed(t, Request{Dir: writeTree(t, dir, alchemy), Known: known})
+			if !c.keeps {
+				mentions(t, m.Text, renamed)
+				return
+			}
+			if got, want := edit.ResourceTypes(m.Text), edit.ResourceTypes(before.Text); !maps.Equal(got, want) {
+				t.Errorf("the resources were %v, and are %v", want, got)
+			}
+			mentions(t, m.Text, "!DATABASE_URL")
+			mentions(t, strings.Join(m.BuildNotes(), "\n"), "keeps its database")
+			if err := m.Check(); err != nil {
+				t.Error(err)
+			}
 		})
 	}
 }

@@ -324,9 +324,16 @@ func (l *detector) finishVariables() {
 }
 
 // renameDatabase gives the database another name if the app wants a DATABASE_URL of another form than the rack's.
+// A live app's database keeps its name, because one with another name would be a second, empty database.
 func (l *detector) renameDatabase() {
 	r := l.database()
 	if r == nil || !strings.Contains(l.env["DATABASE_URL"].value, "${DATABASE_") {
+		return
+	}
+	if l.LiveResources[r.Name] != "" && l.LiveResources["sql"] == "" {
+		l.check("DATABASE_URL stays as the rack sets it, so that the app keeps its database; if a library needs the form "+
+			"%s, convert the URL in your code", l.env["DATABASE_URL"].value)
+		delete(l.env, "DATABASE_URL")
 		return
 	}
 	r.Name = "sql"
