@@ -109,6 +109,7 @@ func TestTheDeadlineOfADrain(t *testing.T) {
 		r.types("slipway nodes drain n1 --yes --no-wait --deadline 20m", "will be stopped")
 		r.types("slipway nodes drain n1 --yes --no-wait")
 		r.machines["n1"].powerCycle(0) // nor does a registration lose it
+		wait(time.Minute)              // until the node reports, its old copies still count as ready
 		r.types("slipway nodes info n1", "Drain deadline")
 		r.types("slipway nodes uncordon n1")
 		r.await("all copies", time.Minute, func() bool { return len(r.readyCopies("shop"))+len(r.readyCopies("logs")) == 4 })
@@ -140,6 +141,17 @@ func TestADrainWaitsForItsDeadline(t *testing.T) {
 		if n, _ := r.Node(r.ctx, "n1"); len(n.Processes) > 0 {
 			t.Errorf("the node still runs %+v", n.Processes)
 		}
+	})
+}
+
+// TestAServiceOnEveryNodeReturnsAfterADrain: while its only node is drained, the service wants no copy at all.
+func TestAServiceOnEveryNodeReturnsAfterADrain(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		succeeded(r, r.deploy("logs", logShipper))
+		r.types("slipway nodes drain n1 --yes")
+		wait(10 * time.Second)
+		r.types("slipway nodes uncordon n1")
+		r.await("the log shipper", 10*time.Second, func() bool { return len(r.readyCopies("logs")) == 1 })
 	})
 }
 

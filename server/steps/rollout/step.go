@@ -71,9 +71,13 @@ func apps(v *state.View, ch state.Changes) []*api.App {
 	return out
 }
 
-// followsNodes reports whether an app has services whose scale is the number of nodes.
+// followsNodes reports whether an app has services whose scale is the number of nodes. A service that no node
+// can run at present wants nothing, so the active release has to be asked too.
 func followsNodes(v *state.View, a *api.App) bool {
 	for s := range v.Services(a.Name) {
+		if spec, ok := v.Spec(a.Release, s.Key.Service); ok && spec.Agent {
+			return true
+		}
 		for _, w := range s.Want {
 			if spec, ok := v.Spec(w.Release, s.Key.Service); ok && spec.Agent {
 				return true
