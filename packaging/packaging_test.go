@@ -142,7 +142,7 @@ func manPages(t *testing.T, root string) {
 	need.Program(t, "lexgrog")
 	t.Setenv("MANWIDTH", "120")
 	for name, parts := range map[string][]string{
-		"slipway":  {"slipway(1)", "Slipway 9.8.7~test", "slipway resources restore RESOURCE [BACKUP]", "--no-backup"},
+		"slipway":  {"slipway(1)", "Slipway 9.8.7~test", "slipway backups restore NAME|--all [BACKUP]", "--no-backup"},
 		"slipwayd": {"slipwayd(8)", "--standard-http", "<app>.<domain>"},
 	} {
 		dir := filepath.Join(root, "usr/share/man")

@@ -104,7 +104,7 @@ func TestTheRackFinishesAMove(t *testing.T) {
 		r.uses(managed.ToRack, "after a copy without a row")
 
 		_, err = r.tries("slipway resources move database --to aws -y -a shop --timeout 2s")
-		r.refused(err, "slipway operations watch")
+		r.refused(err, "slipway apps operations watch")
 		r.fails(api.CodeConflict, "database is moving to AWS")(r.Move(r.ctx, "shop", "database", managed.ToAWS, quiet))
 		r.restartServer()
 		time.Sleep(2 * time.Minute) // virtual time
