@@ -200,15 +200,16 @@ func fromConvox(r *Reader, p *Page) {
 	p.Skip("convox deploy")
 
 	r.Write("~/bin/convox", convox)
-	r.Write("old/convox.yml", "environment: [DATABASE_URL=]\nservices: {web: {build: ., port: 80}}\n")
+	r.Write("old/convox.yml", "environment: [GREETING=]\nservices: {web: {build: ., port: 80}}\n")
 	r.Write("old/Dockerfile", dockerfile)
 	r.Type("slipway deploy old -a old")
+	r.Type("slipway env set GREETING=exported --promote -a old")
 	p.Through("convox apps export")
 	r.Type(`tar xzf shop.tgz && sed -i 's/"old"/"shop"/' app.json && tar czf shop.tgz app.json env build.tgz`)
 	p.Through("--dry-run")
-	r.has(r.visit(p.Through("--env", Answer{"[y/N]", "y"})), "open")
+	r.has(r.visit(p.Through("import convox", Answer{"[y/N]", "y"})), "open")
 	r.has(p.Through("slipway ps services"), "https://shop.")
-	r.has(r.Type("slipway exec web -a shop -- env"), "@db.example.com/shop")
+	r.has(r.Type("slipway exec web -a shop -- env"), "GREETING=exported")
 }
 
 func fromATemplate(r *Reader, p *Page) {
