@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"slipway/api"
 	"slipway/api/client"
@@ -26,6 +27,7 @@ func TestEverydayChangesWorkAlikeForAllKindsOfApps(t *testing.T) {
 					e.deployCode("shop")
 					e.check()
 					for _, change := range e.sequence() {
+						wait(time.Second) // a deployment that restarts nothing takes no virtual time, and has no order then
 						change(e)
 						e.check()
 					}
