@@ -208,6 +208,8 @@ type GitRun struct {
 	// Title is that of the commit or the pull request. Strangers may have written it.
 	Title  string `json:"title,omitempty"`
 	Author string `json:"author"`
+	// Starter is another name of an Author who asked for the run: a person's login, or who started a CI job.
+	Starter string `json:"starter,omitempty" since:"15"`
 	// Forced means that the paths do not count.
 	Forced  bool         `json:"forced,omitempty"`
 	Status  GitRunStatus `json:"status"`

@@ -56,6 +56,8 @@ type GitConnection struct {
 	Settled string `json:",omitempty" since:"13"`
 	// SealedKey is the private half of Remote.DeployKey, encrypted with the servers' keyring.
 	SealedKey []byte `json:",omitempty" since:"14"`
+	// ChosenBy has the names of those who chose its source. Read it with Choosers.
+	ChosenBy []string `json:",omitempty" since:"15"`
 }
 
 // Commands about git hosts and connections.
@@ -72,6 +74,9 @@ type (
 		Remote    *api.GitRemote `json:",omitempty" since:"14"`
 		SealedKey []byte         `json:",omitempty" since:"14"`
 		Problem   string         `json:",omitempty" since:"14"`
+		// By has the names of the caller. Confirms means that the caller may set the app's gates.
+		By       []string `json:",omitempty" since:"15"`
+		Confirms bool     `json:",omitzero" since:"15"`
 	}
 	// DisconnectGit ends a connection. ForgetGit removes one that has ended, with its runs and pull requests.
 	DisconnectGit struct{ App api.AppName }
@@ -204,6 +209,7 @@ func (cmd ConnectGit) apply(c *change) *api.Error {
 	case known:
 		g = *old
 	}
+	g.ChosenBy = g.choosersAfter(cmd)
 	if s := cmd.Settings; s.Branch != g.Branch || s.Dir != g.Dir || s.Manifest != g.Manifest || s.Tag != g.Tag {
 		g.Head = "" // so that it is deployed
 	}

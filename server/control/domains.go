@@ -203,7 +203,7 @@ func hostTaken(host string) error {
 func (s *Server) checkVisitors(ctx context.Context, v *state.View, to api.AppName, host string) error {
 	owner, _ := v.OtherOwner(to, host)
 	a, ok := v.App(owner)
-	if ok && state.Gated(a, s.cfg.Now()) && !s.cfg.Callers.IsAdmin(ctx) && s.roleIn(ctx, v, a) != api.RoleTeamAdmin {
+	if ok && state.Gated(a, s.cfg.Now()) && !s.setsGates(ctx, v, a) {
 		return api.Errorf(api.CodeDenied, "the gates of app %s guard the visitors of %s; ask an admin to take the name "+
 			"from it, see: slipway pipeline -a %[1]s", a.Name, host)
 	}

@@ -78,6 +78,9 @@ func (s *Server) connectGit(ctx context.Context, r *pb.ConnectGitRequest) (info 
 	if err != nil {
 		return info, err
 	}
+	if v.Format() >= state.FormatV06 {
+		cmd.By, cmd.Confirms = append(s.otherNames(ctx, v), s.cfg.Callers.Actor(ctx)), s.setsGates(ctx, v, a)
+	}
 	if _, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "connect", cmd); err != nil {
 		return info, err
 	}
@@ -250,6 +253,9 @@ func (s *Server) deployGit(ctx context.Context, r *pb.GitRunRequest) (*api.GitRu
 	req := s.request(ctx, r.GetRequestId())
 	run := api.GitRun{App: g.App, Target: g.App, Pull: int(r.GetPull()), Branch: cmp.Or(r.GetBranch(), g.Branch),
 		Author: req.actor, Forced: true, Status: api.RunWaiting, Build: req.ids.Build()}
+	if names := s.otherNames(ctx, v); len(names) > 0 && v.Format() >= state.FormatV06 {
+		run.Starter = names[0]
+	}
 	if run.Pull != 0 && g.Remote != nil {
 		return nil, needsGitHost("pull requests")
 	}
@@ -334,6 +340,10 @@ func (s *Server) Earlier(app api.AppName) (manifest string, env map[string]strin
 // BuildCommit creates the build of a run, which is deployed as that of `slipway deploy` is. The state refuses a second
 // one.
 func (s *Server) BuildCommit(ctx context.Context, run *api.GitRun, c builds.Commit) (err error) {
+	behind, err := runAuthors(s.cfg.Store.View(), run)
+	if err != nil {
+		return err
+	}
 	r := &pb.CreateBuildRequest{App: string(run.Target), Manifest: c.Manifest, ManifestFile: c.File, GitSha: run.Commit,
 		Description: fmt.Sprintf("%.100s %.10s %s", cmp.Or(run.Tag, run.Branch), run.Commit, run.Title),
 		Options:     pb.Marshal(api.BuildOptions{Promote: true, Consent: api.ConsentHold}),
@@ -357,8 +367,7 @@ func (s *Server) BuildCommit(ctx context.Context, run *api.GitRun, c builds.Comm
 	if err := s.setCommitVariables(ctx, run, r, c.Set); err != nil {
 		return err
 	}
-	_, account, _ := strings.Cut(run.Author, ":")
-	_, err = s.createBuild(ctx, r, run.Build, append(c.Authors, cmp.Or(account, run.Author)))
+	_, err = s.createBuild(ctx, r, run.Build, slices.Concat(c.Authors, behind))
 	if _, exists := s.cfg.Store.View().Build(run.Build); exists {
 		return nil
 	}

@@ -114,9 +114,10 @@ func (rn *Runner) releaseWithVariables(
 	if err != nil {
 		return nil, err
 	}
-	env, err := releases.ChangedEnv(newest.Env, &pb.SetEnvRequest{App: string(a.Name), Set: set, Unset: p.Change.Unset})
+	written := newest.Written() // with the references to shared values, which the app must go on following
+	env, err := releases.ChangedEnv(written, &pb.SetEnvRequest{App: string(a.Name), Set: set, Unset: p.Change.Unset})
 	if err == nil {
-		err = releases.KeepGenerated(running.Manifest, newest.Env, env, p.Change.Unset)
+		err = releases.KeepGenerated(running.Manifest, written, env, p.Change.Unset)
 	}
 	if err != nil {
 		return nil, err
@@ -248,23 +249,10 @@ func (rn *Runner) describeOutline(v *state.View, a *api.App, p *state.Proposal, 
 		func(spec api.ServiceSpec) bool { return len(spec.Hooks) > 0 || spec.Once || spec.InitContainer != nil })
 	if b, ok := v.Build(r.Build); ok {
 		p.Commit = b.GitSHA
-		if !back && r.Build != running.Build {
-			p.Authors = slices.Concat(p.Authors, []string{b.Author}, b.Authors)
-		}
 	}
-	for pending := range v.Releases(a.Name) { // their variables go out with it
-		if !back && pending.Number > running.Number && (r.Number == 0 || pending.Number <= r.Number) &&
-			running.ID != "" && !slices.Contains(p.Authors, pending.Author) && pending.EnvDigest != previous(v, pending) {
-			p.Authors = append(p.Authors, pending.Author)
-		}
-	}
-	slices.Sort(p.Authors)
-	p.Authors, p.Summary = slices.Compact(p.Authors), deploySummary(p, r, set)
+	p.Authors, p.Summary = involved(v, a, p, running, r), deploySummary(p, r, set)
 	return nil
 }
-
-// previous returns the digest of the variables that were the newest when a release was made.
-func previous(v *state.View, r *api.Release) string { return releases.Before(v, r).EnvDigest }
 
 func deploySummary(p *state.Proposal, r *api.Release, set map[string]string) string {
 	text := "deploy release " + string(r.ID)

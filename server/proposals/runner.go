@@ -242,6 +242,10 @@ func (rn *Runner) backUpFirst(ctx context.Context, v *state.View, a *api.App, p 
 func (rn *Runner) carryOut(ctx context.Context, v *state.View, a *api.App, p *state.Proposal) error {
 	cmd, r, err := rn.plan(ctx, v, a, p)
 	if err == nil && r != nil {
+		if reference := sharedSince(v, a, p, r); reference != "" && a.Pipeline != nil && a.Pipeline.Approval {
+			return rn.proposeAsRack(ctx, state.EndProposal{Proposal: p.Key(), Status: api.ProposalStale,
+				Cause: reference + " has a new value, which the approval does not cover"})
+		}
 		cmd.Deployment.Deployment.Plan, err = finalPlan(v, p, candidate(&cmd, r))
 	}
 	if origin, ok := v.Build(p.Build); err == nil && ok && cmd.Build != nil && p.Trial == nil {

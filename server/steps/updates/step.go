@@ -1,6 +1,7 @@
 package updates
 
 import (
+	"slices"
 	"time"
 
 	"slipway/api"
@@ -39,8 +40,31 @@ func Propose(v *state.View, a *api.App, id api.ProposalID, author string) *state
 		Private: true, // a process may print its variables when it fails
 	}}
 	if a.Pipeline != nil && a.Pipeline.Approval {
-		p.Authors = []string{author}
+		p.Authors = append(state.AsChoosers(imageChoosers(v, a)...), author)
 	}
 	p.Basis = v.Basis(a, &p.Change)
 	return p
+}
+
+// imageChoosers returns who has named the images that an app runs, as far as its builds go back. They may be able to
+// push to those names.
+func imageChoosers(v *state.View, a *api.App) (names []string) {
+	runs, ok := v.Build(v.ActiveBuild(a))
+	if !ok {
+		return nil
+	}
+	for _, spec := range runs.Services {
+		if spec.Image == "" || spec.Resource != "" {
+			continue
+		}
+		first := runs
+		for b := range v.SourceBuilds(a.Name) {
+			has := slices.ContainsFunc(b.Services, func(s api.ServiceSpec) bool { return s.Image == spec.Image })
+			if has && !b.Created.After(first.Created) {
+				first = b
+			}
+		}
+		names = slices.Concat(names, []string{first.Author}, first.Authors)
+	}
+	return names
 }
