@@ -22,11 +22,7 @@ import (
 func withStaging(t *testing.T, test func(r *rack, code *atomic.Int64)) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		r.machines["n1"].engine.SetIdle(true)
-		images, err := registry.New(registry.Config{
-			Root: filepath.Join(r.dir, "server", "registry"), Logger: slog.New(slog.DiscardHandler), HTTPSecret: "unused",
-			Authorize: func(_, _, _, _ string) error { return api.Errorf(api.CodeDenied, "it serves no requests") },
-		})
-		r.must(nil, err)
+		images := r.imageStore()
 		var code atomic.Int64
 		r.buildImage = func(app api.AppName, s api.ServiceSpec) (api.Image, error) {
 			content := s.Image
@@ -247,4 +243,14 @@ func (r *rack) planNames(parts ...string) {
 			r.t.Errorf("the plan does not name %s: %+v", part, lines)
 		}
 	}
+}
+
+// imageStore opens the files of the server's registry.
+func (r *rack) imageStore() *registry.Registry {
+	images, err := registry.New(registry.Config{
+		Root: filepath.Join(r.dir, "server", "registry"), Logger: slog.New(slog.DiscardHandler), HTTPSecret: "unused",
+		Authorize: func(_, _, _, _ string) error { return api.Errorf(api.CodeDenied, "it serves no requests") },
+	})
+	r.must(nil, err)
+	return images
 }

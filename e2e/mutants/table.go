@@ -324,6 +324,11 @@ var Mutants = []Mutant{
 		"return l.App == a.Name && l.Created.Equal(a.Created)", "return l.App == a.Name",
 		Finder{"./raftstore/state", "TestTokensFollowApps"}},
 
+	// Approvals.
+	{"who chose a repository can approve its commits", "server/control/proposals_names.go",
+		"state.AsChoosers(g.Choosers()...)", "state.AsChoosers(g.Choosers()[:0]...)",
+		Finder{"./e2e/bubble", "TestApprovalAtEveryEntrance"}},
+
 	// Backups.
 	{"prove a backup that did not load", "server/data/backups/prove.go",
 		"Load(b.Type, source, into, nil); err != nil {",
