@@ -1,19 +1,18 @@
 package logdrains
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
-	"slices"
 	"syscall"
 	"time"
 
 	"slipway/api"
 	"slipway/api/endpoint"
+	"slipway/internal/forbidden"
 	"slipway/internal/isolation"
 )
 
@@ -82,18 +81,10 @@ type sender struct {
 	app  api.AppName
 }
 
-// check is guard, and also refuses the processes that the app may not call.
+// check keeps the drain of a manifest away from the node's own services, and from the processes that its app may not
+// call. It may reach the rest of the rack, where an app can run a syslog server. check gets the address after the name
+// was looked up.
 func (s sender) check(e *endpoint.Endpoint, address string) error {
-	at, err := netip.ParseAddrPort(address)
-	if err == nil && e.Guarded {
-		err = s.gate.CheckAddress(s.app, at.Addr())
-	}
-	return cmp.Or(guard(e, address), err)
-}
-
-// guard refuses addresses that only the node itself can reach. Otherwise, an app could write to the node's own services
-// with its lines. It gets the address after the name was looked up.
-func guard(e *endpoint.Endpoint, address string) error {
 	if !e.Guarded {
 		return nil
 	}
@@ -105,15 +96,11 @@ func guard(e *endpoint.Endpoint, address string) error {
 	if err != nil {
 		return err
 	}
-	ip := at.Addr().Unmap()
-	isOwn := slices.ContainsFunc(own, func(a net.Addr) bool {
-		here, ok := a.(*net.IPNet)
-		return ok && here.IP.Equal(ip.AsSlice())
-	})
-	if isOwn || !ip.IsGlobalUnicast() {
-		return fmt.Errorf("the manifest of an app may not send logs to %s; an admin can: slipway drains add", ip)
+	if forbidden.Classify(at.Addr(), own, nil) != forbidden.Allowed {
+		return fmt.Errorf("the manifest of an app may not send logs to %s; an admin can: slipway rack drains add",
+			at.Addr().Unmap())
 	}
-	return nil
+	return s.gate.CheckAddress(s.app, at.Addr())
 }
 
 // broken ends a connection that does not work any more.

@@ -12,6 +12,8 @@ import (
 
 	"golang.org/x/net/http/httpproxy"
 	"golang.org/x/sys/unix"
+
+	"slipway/internal/forbidden"
 )
 
 // Egress decides which addresses a build may connect to. A build is untrusted code: it may use the outside world, but
@@ -24,25 +26,12 @@ type Egress struct {
 
 // Check returns an error that says why addr is refused, or nil.
 func (e Egress) Check(addr netip.Addr) error {
-	addr = addr.Unmap()
-	switch {
-	case !addr.IsValid(), addr.IsUnspecified(), addr.IsLoopback(), addr.IsMulticast(),
-		addr.IsLinkLocalUnicast(), addr == netip.AddrFrom4([4]byte{255, 255, 255, 255}):
-		return fmt.Errorf("builds may not reach the local address %s", addr)
-	}
-	for _, p := range e.Deny {
-		if p.Contains(addr) {
-			return fmt.Errorf("builds may not reach %s, which is in the rack's network %s", addr, p)
-		}
-	}
-	addrs, err := e.Local()
+	own, err := e.Local()
 	if err != nil {
 		return fmt.Errorf("list the machine's addresses: %w", err)
 	}
-	for _, a := range addrs {
-		if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().Unmap() == addr {
-			return fmt.Errorf("builds may not reach %s, an address of the node itself", addr)
-		}
+	if class := forbidden.Classify(addr, own, e.Deny); class != forbidden.Allowed {
+		return fmt.Errorf("builds may not reach %s, which is %s", addr.Unmap(), class)
 	}
 	return nil
 }
