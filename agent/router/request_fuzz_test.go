@@ -149,6 +149,7 @@ func FuzzRequest(f *testing.F) {
 		"GET / HTTP/1.1\n" + host + "X-Forwarded-For: 6.6.6.6\r\nX_Forwarded_For: 6\r\nConnection: x-forwarded-for, close\r\n\r\n",
 		"GET http://app.test/ HTTP/1.1\r\nHost: evil\r\nX-A: 1\r\n folded\r\n\r\n",
 		"GET / HTTP/1.0\r\n" + host + "Connection: keep-alive\r\n\r\n",
+		"POST /up HTTP/1.1\r\n" + host + "Connection: Upgrade\r\nUpgrade: SPDY/3.1\r\n\r\n",
 		"GET /ws HTTP/1.1\r\n" + host + "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: x\r\n\r\n",
 		"OPTIONS * HTTP/1.1\r\n" + host + "Expect: 100-continue\r\nContent-Length: 0\r\n\r\n",
 		"PUT / HTTP/1.1\r\n" + host + "Expect: 100-continue\r\nTransfer-Encoding: chunked\r\n\r\n3;x=y\r\nabc\r\n0\r\n\r\n",

@@ -1,12 +1,14 @@
 package router
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -244,6 +246,63 @@ func TestUpgradeRefused(t *testing.T) {
 	})
 	if resp.StatusCode != 403 || body != "websocket" {
 		t.Errorf("%s %q", resp.Status, body)
+	}
+}
+
+// upgradeToAnything is a process that accepts every upgrade, and then repeats one line. It answers other requests with
+// status 200.
+func upgradeToAnything(c net.Conn, br *bufio.Reader) {
+	defer c.Close()
+	r, err := http.ReadRequest(br)
+	if err != nil {
+		return
+	}
+	io.Copy(io.Discard, r.Body)
+	protocol := r.Header.Get("Upgrade")
+	switch {
+	case protocol == "":
+		io.WriteString(c, "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n")
+	case r.Method == http.MethodPost && r.Header.Get("Content-Length") == "":
+		io.WriteString(c, "HTTP/1.1 411 Length Required\r\nConnection: close\r\nContent-Length: 0\r\n\r\n")
+	default:
+		fmt.Fprintf(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: %s\r\n\r\n", protocol)
+		line, _ := br.ReadString('\n')
+		io.WriteString(c, r.Method+" "+line)
+	}
+}
+
+func TestWhichUpgradesReachTheProcess(t *testing.T) {
+	t.Parallel()
+	g := newRig(t)
+	g.apply(routeTo(rawBackend(t, upgradeToAnything)))
+	head := func(method, protocol string) string {
+		return method + " / HTTP/1.1\r\nHost: app.test\r\nConnection: Upgrade, close\r\nUpgrade: " + protocol + "\r\n"
+	}
+	for _, method := range []string{"GET", "POST", "PUT", "OPTIONS", "DELETE"} {
+		for _, protocol := range []string{"websocket", "tailscale-control-protocol", "SPDY/3.1"} {
+			for _, length := range []string{"", "Content-Length: 0\r\n"} {
+				reply := g.raw(head(method, protocol) + length + "\r\nhello\n")
+				if !strings.HasPrefix(reply, "HTTP/1.1 101") || !strings.Contains(reply, "Upgrade: "+protocol+"\r\n") ||
+					!strings.HasSuffix(reply, "\r\n\r\n"+method+" hello\n") {
+					t.Errorf("%s to %s with %q: %q", method, protocol, length, reply)
+				}
+			}
+		}
+	}
+	plain := []string{
+		head("POST", "own") + "Content-Length: 2\r\n\r\nhi",
+		head("POST", "own") + "Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
+	}
+	for _, protocol := range []string{
+		"h2c", "H2C", "h2c/1", "H2c/2.0", "h2", "HTTP/2.0", "TLS/1.2", "websocket, h2c", "h2c,websocket", "own/1,H2C",
+		"own/1 h2c", "websocket\r\nUpgrade: h2c", "own/", "/1", "own/1/2",
+	} {
+		plain = append(plain, head("GET", protocol)+"\r\n", head("POST", protocol)+"\r\n")
+	}
+	for _, request := range plain {
+		if reply := g.raw(request); !strings.HasPrefix(reply, "HTTP/1.1 200") {
+			t.Errorf("%q did not arrive as a plain request: %q", request, reply)
+		}
 	}
 }
 

@@ -35,11 +35,12 @@ func (r Request) Append(b []byte) []byte {
 	if r.Expects {
 		b = append(b, "Expect: 100-continue\r\n"...)
 	}
-	switch n := r.ContentLength; {
-	case r.Upgrade != "":
+	if r.Upgrade != "" {
 		b = append(b, "Connection: Upgrade\r\nUpgrade: "...)
 		b = append(b, r.Upgrade...)
 		b = append(b, "\r\n"...)
+	}
+	switch n := r.ContentLength; {
 	case n > 0 || (n == 0 && takesBody(r.Method)):
 		b = append(b, "Content-Length: "...)
 		b = strconv.AppendInt(b, n, 10)
@@ -161,14 +162,20 @@ func SetForwarded(h http.Header, o clients.Info) {
 	}
 }
 
-// Upgrade returns the protocol that a request wants to upgrade to, or "". Cleartext HTTP/2 (h2c) is not allowed:
-// it would let requests bypass the router (CVE-2021-21295 and similar).
+// Upgrade returns the protocol that a request without a body wants to upgrade to, or "". That is one name, with or
+// without a version (RFC 9110 §7.8). Protocols that carry further HTTP requests are not allowed: those requests would
+// bypass the router (CVE-2021-21295 and similar).
 func Upgrade(r *http.Request) string {
 	up := r.Header["Upgrade"]
-	if len(up) != 1 || r.ProtoMajor != 1 || r.Method != http.MethodGet || r.ContentLength != 0 {
+	if len(up) != 1 || r.ProtoMajor != 1 || r.ContentLength != 0 || !hasToken(r.Header["Connection"], "upgrade") {
 		return ""
 	}
-	if !hasToken(r.Header["Connection"], "upgrade") || !isToken(up[0]) || strings.EqualFold(up[0], "h2c") {
+	name, version, versioned := strings.Cut(up[0], "/")
+	if !isToken(name) || versioned && !isToken(version) {
+		return ""
+	}
+	switch strings.ToLower(name) {
+	case "h2c", "h2", "http", "tls":
 		return ""
 	}
 	return up[0]
