@@ -58,7 +58,34 @@ func (n *Network) switches() []string {
 	if n.cfg.Temporary {
 		return all
 	}
+	for _, link := range n.outerLinks() {
+		all = append(all, "net/ipv4/conf/"+link+"/forwarding")
+	}
 	return slices.Insert(all, 0, "net/ipv4/ip_forward")
+}
+
+// outerLinks returns the links on which packets for processes arrive: from the internet, and from other nodes. The
+// kernel forwards a packet only if the link on which it arrived allows that, whatever ip_forward says. The machine's
+// other links are left as their administrator has set them, and so is a link that cannot be found right now.
+func (n *Network) outerLinks() (names []string) {
+	indexes := []int{n.tunnel.index}
+	routes, _ := netlink.RouteGet(internetAddr)
+	for _, route := range routes {
+		indexes = append(indexes, route.LinkIndex)
+	}
+	addrs, _ := addresses(nil)
+	for _, a := range addrs {
+		if addrOf(a.IP) == n.cfg.Underlay {
+			indexes = append(indexes, a.LinkIndex)
+		}
+	}
+	all, _ := links()
+	for _, link := range all {
+		if l := link.Attrs(); l.Name == n.overlay || slices.Contains(indexes, l.Index) {
+			names = append(names, l.Name)
+		}
+	}
+	return names
 }
 
 // applySettings gives the kernel the settings that the network needs, and returns the names of those that it changed.
