@@ -1,6 +1,7 @@
 package logdrains
 
 import (
+	"bytes"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -85,11 +86,26 @@ func cut(text []byte, limit int) []byte {
 	return text[:end]
 }
 
+// endEscapes has the bytes at which some receivers end a message that has no length, in the octal notation of rsyslog.
+var endEscapes = strings.NewReplacer("\x00", "#000", "\n", "#012", "\r", "#015")
+
+// escapeEnds keeps the rest of a line from becoming a message of its own, which could name another app. A carriage
+// return at the end stays, because nothing follows it.
+func escapeEnds(text []byte) []byte {
+	body := bytes.TrimSuffix(text, []byte("\r"))
+	if !bytes.ContainsAny(body, "\x00\n\r") {
+		return text
+	}
+	return append([]byte(endEscapes.Replace(string(body))), text[len(body):]...)
+}
+
 // appendFrame appends a message as it is sent over a stream: with its length in front (RFC 6587, 3.4.1), or with a
-// newline at the end. A line of a log contains no newline.
+// newline at the end.
 func appendFrame(b []byte, l *logLine, e *endpoint.Endpoint) []byte {
 	if e.Newline {
-		return append(appendMessage(b, l, e), '\n')
+		escaped := *l
+		escaped.Text = escapeEnds(l.Text)
+		return append(appendMessage(b, &escaped, e), '\n')
 	}
 	const digits = 7 // of the largest message
 	start := len(b)

@@ -70,6 +70,9 @@ const (
 	syslogMaxMost    = 1 << 20
 	syslogMaxStream  = 8 << 10
 	syslogMaxPackets = 1400
+	// syslogMaxLine is for messages that end with a newline. rsyslog starts a new message after 8,096 bytes of those,
+	// so the rest of a longer line could name another app.
+	syslogMaxLine = 8000
 )
 
 // headersMax is the maximum number of additional headers.
@@ -138,6 +141,9 @@ func ofSyslog(t api.DrainTarget, u *url.URL, network, port string) (Endpoint, er
 		default:
 			return e, api.Errorf(api.CodeInvalid, "a syslog drain has no option %.50q; it has framing and max", name)
 		}
+	}
+	if e.Newline && !u.Query().Has("max") {
+		e.Max = min(e.Max, syslogMaxLine)
 	}
 	return e, nil
 }
