@@ -20,7 +20,8 @@ const (
 	// After a failure, the wait doubles from alerts.Every up to retryMax.
 	retryMax = 5 * time.Minute
 	// finalTries is after how many objections to a message it is given up, so that it does not block those behind it.
-	// Some receivers answer in the same way to a wrong URL, so there is half an hour to correct that.
+	// Some receivers answer in the same way to a wrong URL, so there is half an hour to correct that. A mail
+	// is tried as often for recipients who are refused temporarily.
 	finalTries = 12
 	// beatEvery is how often a heartbeat gets a request.
 	beatEvery = time.Minute
@@ -42,8 +43,11 @@ type round struct {
 	next    time.Time
 	// failures counts the attempts in a row that have failed, and objections those with the same message.
 	failures, objections int
-	// noted is a result that is not stored yet. Nothing is sent before it is.
-	noted *state.NoteDelivery
+	// reached are the recipients who have the mail with the ID message, while it waits for others.
+	message string
+	reached []string
+	// noted are results that are not stored yet. Nothing is sent before they are.
+	noted []state.NoteDelivery
 }
 
 // dispatch starts a round for each channel that is due. Heartbeats say that alerts work, so they wait until sound.
@@ -62,8 +66,11 @@ func (p *postman) dispatch(ctx context.Context, sound bool) {
 		if r.runs.Load() {
 			continue
 		}
-		if r.version != c.Version || r.failed && r.noted == nil && c.Problem == "" {
+		if r.version != c.Version || r.failed && len(r.noted) == 0 && c.Problem == "" {
 			r.version, r.failed, r.next, r.failures, r.objections = c.Version, false, time.Time{}, 0, 0
+		}
+		if len(r.reached) > 0 && c.Waiting > 1 { // the next message does not wait for deferred recipients
+			r.next = time.Time{}
 		}
 		if wants := c.Waiting > 0 || c.Kind == api.ChannelHeartbeat && sound; wants && !now.Before(r.next) {
 			r.runs.Store(true)
@@ -81,11 +88,10 @@ func (p *postman) dispatch(ctx context.Context, sound bool) {
 // deliver sends the messages of a channel in their order, until one fails.
 func (p *postman) deliver(ctx context.Context, k api.ChannelKey, r *round) error {
 	for {
-		if r.noted != nil {
-			if err := term.Unrefused(term.Try(ctx, p.Store, p.Now, *r.noted)); err != nil {
+		for ; len(r.noted) > 0; r.noted = r.noted[1:] {
+			if err := term.Unrefused(term.Try(ctx, p.Store, p.Now, r.noted[0])); err != nil {
 				return err
 			}
-			r.noted = nil
 		}
 		v := p.Store.View()
 		c, exists := v.Channel(k)
@@ -98,7 +104,10 @@ func (p *postman) deliver(ctx context.Context, k api.ChannelKey, r *round) error
 		} else if !waits {
 			return nil
 		}
-		err := p.send(ctx, v, c, *m)
+		if r.message != m.ID {
+			r.message, r.reached = m.ID, nil
+		}
+		err := p.send(ctx, v, c, *m, r.reached)
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -107,18 +116,20 @@ func (p *postman) deliver(ctx context.Context, k api.ChannelKey, r *round) error
 }
 
 // judge sets the time of the next attempt, and returns what to store about this one; nil if it is no news.
-func (r *round) judge(c *state.Channel, m *api.Message, err error, now time.Time) *state.NoteDelivery {
-	note := &state.NoteDelivery{Channel: c.ChannelKey, Version: c.Version, Message: m.ID}
+func (r *round) judge(c *state.Channel, m *api.Message, err error, now time.Time) []state.NoteDelivery {
+	if err != nil && len(r.reached)+len(channels.Reached(err)) > 0 {
+		return r.judgePartial(c, m, err, now)
+	}
+	note := state.NoteDelivery{Channel: c.ChannelKey, Version: c.Version, Message: m.ID}
 	r.failed = err != nil
 	if err == nil {
-		r.failures, r.objections = 0, 0
+		r.failures, r.objections, r.reached = 0, 0, nil
 		if m.ID == "" && c.Problem == "" {
 			return nil
 		}
-		return note
+		return []state.NoteDelivery{note}
 	}
-	wait := min(alerts.Every<<min(r.failures, 10), retryMax)
-	r.failures++
+	wait := r.backOff()
 	if c.Kind == api.ChannelHeartbeat {
 		wait = min(wait, beatEvery)
 	}
@@ -134,5 +145,36 @@ func (r *round) judge(c *state.Channel, m *api.Message, err error, now time.Time
 	if r.next, note.Problem = now.Add(wait), err.Error(); note.Problem == c.Problem && !note.Drop {
 		return nil
 	}
-	return note
+	return []state.NoteDelivery{note}
+}
+
+// judgePartial is judge for a mail that some recipients have. The others stay the channel's problem. If they may still
+// get it, the mail is tried again for them, but only while that holds up no other message.
+func (r *round) judgePartial(c *state.Channel, m *api.Message, err error, now time.Time) (notes []state.NoteDelivery) {
+	if err.Error() != c.Problem {
+		notes = append(notes, state.NoteDelivery{Channel: c.ChannelKey, Version: c.Version, Problem: err.Error()})
+	}
+	reached := channels.Reached(err)
+	progress := len(reached) > len(r.reached)
+	if progress {
+		r.reached, r.failures = reached, 0
+	}
+	refusal, answered := errors.AsType[*channels.Refusal](err)
+	permanent := answered && (refusal.Final || len(reached) > 0 && !refusal.Deferred)
+	r.failed = true
+	switch {
+	case permanent, !progress && (c.Waiting > 1 || r.failures >= finalTries):
+		r.failures, r.objections, r.reached = 0, 0, nil
+		// Without a version, the note counts the message as sent and leaves the problem as it is.
+		notes = append(notes, state.NoteDelivery{Channel: c.ChannelKey, Message: m.ID})
+	case !progress: // after progress, the rest follows at once: a server may limit the recipients of one mail
+		r.next = now.Add(r.backOff())
+	}
+	return notes
+}
+
+// backOff counts a failure, and returns how long to wait after it.
+func (r *round) backOff() time.Duration {
+	r.failures++
+	return min(alerts.Every<<min(r.failures-1, 10), retryMax)
 }

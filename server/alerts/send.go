@@ -15,7 +15,8 @@ import (
 	"slipway/server/term"
 )
 
-// Test sends a message past the outbox. If it arrives, the channel has no problem any more.
+// Test sends a message past the outbox. If it arrives, the channel has no problem any more. If it reaches only
+// some recipients, the others become the problem.
 func (r *Runner) Test(ctx context.Context, c *state.Channel, author string) error {
 	v, id := r.Store.View(), strings.ToLower(rand.Text())
 	m := api.Message{ID: id, Type: api.MessageTest, At: r.Now().UTC(), Rack: v.Rack().Name, App: c.App,
@@ -23,19 +24,25 @@ func (r *Runner) Test(ctx context.Context, c *state.Channel, author string) erro
 	if c.Kind == api.ChannelPagerDuty {
 		m.Incident = id
 	}
-	err := r.send(ctx, v, c, m)
+	err := r.send(ctx, v, c, m, nil)
 	if err == nil && c.Kind == api.ChannelPagerDuty { // or the alert stays open there
 		m.Type = api.MessageOver
-		err = r.send(ctx, v, c, m)
+		err = r.send(ctx, v, c, m, nil)
 	}
-	if err != nil || c.Problem == "" {
+	note := state.NoteDelivery{Channel: c.ChannelKey, Version: c.Version}
+	if len(channels.Reached(err)) > 0 {
+		note.Problem = err.Error()
+	} else if err != nil {
 		return err
 	}
-	return term.Try(ctx, r.Store, r.Now, state.NoteDelivery{Channel: c.ChannelKey, Version: c.Version})
+	if note.Problem == c.Problem {
+		return err
+	}
+	return errors.Join(err, term.Try(ctx, r.Store, r.Now, note))
 }
 
-// send makes one attempt. Its error has nothing secret.
-func (r *Runner) send(ctx context.Context, v *state.View, c *state.Channel, m api.Message) error {
+// send makes one attempt, which leaves out the recipients who were reached before. Its error has nothing secret.
+func (r *Runner) send(ctx context.Context, v *state.View, c *state.Channel, m api.Message, reached []string) error {
 	target, err := r.Secrets.Channel(c)
 	if err != nil {
 		return err
@@ -44,7 +51,7 @@ func (r *Runner) send(ctx context.Context, v *state.View, c *state.Channel, m ap
 	if err != nil {
 		return err
 	}
-	sender := channels.Sender{Dial: r.Dial, Now: r.Now}
+	sender := channels.Sender{Dial: r.Dial, Now: r.Now, Reached: reached}
 	if !c.Trusted {
 		if sender.Guard, err = netguard.For(v); err != nil {
 			return err

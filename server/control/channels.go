@@ -163,7 +163,12 @@ func (s *Server) TestChannel(ctx context.Context, r *pb.ChannelRequest) error {
 	if missing != nil {
 		return missing
 	}
-	if err := s.cfg.TestChannel(ctx, c, s.cfg.Callers.Actor(ctx)); err != nil {
+	err = s.cfg.TestChannel(ctx, c, s.cfg.Callers.Actor(ctx))
+	if reached := channels.Reached(err); len(reached) > 0 {
+		return api.Errorf(api.CodeConflict, "channel %s reached only %s; %s; if an address is wrong, add the channel "+
+			"again without it", c.Name, strings.Join(reached, ", "), err.Error())
+	}
+	if err != nil {
 		// Clients would repeat a call that is unavailable.
 		return api.Errorf(api.CodeConflict, "channel %s has not taken the message: %s", c.Name, err.Error())
 	}

@@ -41,6 +41,10 @@ func (s *search) channelsOf(owner api.ChannelKey) {
 			Advice: "The rack keeps retrying. If the URL has changed, add the channel again under the same name: " +
 				again + " (with --ca and --secret-file, if it had them)",
 		}
+		if c.Kind == api.ChannelMail && c.Waiting == 0 { // there is nothing to retry
+			t.Summary = "alerts do not reach all recipients of channel " + c.Object()
+			t.Advice = "If an address is wrong, add the channel again without it: " + again + " (with --ca, if it had one)"
+		}
 		if c.Waiting+c.Dropped > 0 {
 			t.Evidence = append(t.Evidence, fmt.Sprintf("messages waiting: %d, dropped: %d", c.Waiting, c.Dropped))
 		}

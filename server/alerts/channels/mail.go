@@ -6,20 +6,23 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/textproto"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/wneessen/go-mail"
+	"github.com/wneessen/go-mail/smtp"
 	"golang.org/x/net/idna"
 
 	"slipway/api"
 )
 
-// mail sends a message as plain text. Those of one incident form a thread.
-func (s Sender) mail(ctx context.Context, r *Receiver, m *api.Message) error {
+// newLetter returns a message as a mail without its body. Those of one incident form a thread.
+func newLetter(r *Receiver, m *api.Message) (*mail.Msg, error) {
 	letter := mail.NewMsg(mail.WithNoDefaultUserAgent())
 	if err := errors.Join(letter.From(r.from), letter.To(r.to...)); err != nil {
-		return fmt.Errorf("address the mail: %w", err)
+		return nil, fmt.Errorf("address the mail: %w", err)
 	}
 	domain := "@" + r.senderDomain()
 	if m.Type == api.MessageTrouble {
@@ -35,8 +38,15 @@ func (s Sender) mail(ctx context.Context, r *Receiver, m *api.Message) error {
 	letter.Subject(strings.ReplaceAll(cut(headline(m), headlineMax), "=?", "="+gap+"?"))
 	letter.SetDateWithValue(m.At)
 	letter.SetGenHeader("Auto-Submitted", "auto-generated")
-	letter.SetBodyString(mail.TypeTextPlain, headline(m)+"\n\n"+plainText(m, 4*detailsMax)+"\n")
+	return letter, nil
+}
 
+// mail sends a message as plain text, to every recipient whom the server accepts.
+func (s Sender) mail(ctx context.Context, r *Receiver, m *api.Message) error {
+	letter, err := newLetter(r, m)
+	if err != nil {
+		return err
+	}
 	var open net.Conn
 	defer func() {
 		if open != nil {
@@ -52,16 +62,49 @@ func (s Sender) mail(ctx context.Context, r *Receiver, m *api.Message) error {
 		return conn, err
 	})
 	client, err := mail.NewClient(r.url.Hostname(), options...)
-	if err == nil {
-		err = client.DialAndSendWithContext(ctx, letter)
+	if err != nil {
+		return r.mailFailure(err)
 	}
-	if err == nil || letter.IsDelivered() {
-		return nil
+	session, err := client.DialToSMTPClientWithContext(ctx)
+	if err != nil {
+		return r.mailFailure(err)
 	}
+	defer func() { _ = session.Quit() }() // the result is known by then
+	e := envelope{reached: slices.Clone(s.Reached)}
+	if err := e.address(session, letter, r.to); err != nil {
+		return r.mailFailure(err)
+	}
+	if len(e.reached) > len(s.Reached) {
+		letter.SetBodyString(mail.TypeTextPlain, headline(m)+"\n\n"+plainText(m, 4*detailsMax)+"\n"+e.postscript())
+		if err := r.writeLetter(session, letter); err != nil {
+			return err
+		}
+	}
+	return e.result(r.url.Host)
+}
+
+// writeLetter sends the content of a mail.
+func (r *Receiver) writeLetter(session *smtp.Client, letter *mail.Msg) error {
+	data, err := session.Data()
+	if err != nil {
+		return r.mailFailure(err)
+	}
+	if _, err := letter.WriteTo(data); err != nil {
+		return r.mailFailure(err)
+	}
+	if err := data.Close(); err != nil {
+		refusal := r.mailFailure(err)
+		answer, ok := errors.AsType[*textproto.Error](err)
+		refusal.Final = ok && answer.Code >= 500
+		return refusal
+	}
+	return nil
+}
+
+// mailFailure describes an error that has kept a mail from all its recipients.
+func (r *Receiver) mailFailure(err error) *Refusal {
 	text := strings.Join(strings.Fields(fmt.Sprintf("send mail through %s: %v", r.url.Host, err)), " ")
-	refused, ok := errors.AsType[*mail.SendError](err)
-	return &Refusal{Text: cut(text, 2*answerMax),
-		Final: ok && refused.Reason == mail.ErrSMTPDataClose && refused.ErrorCode() >= 500}
+	return &Refusal{Text: cut(text, 2*answerMax)}
 }
 
 // senderDomain returns what follows the @ in the sender's address.

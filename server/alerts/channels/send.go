@@ -36,19 +36,33 @@ type Sender struct {
 	// Dial replaces TCP, and so the guard. It may be nil.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	Now  func() time.Time
+	// Reached are the recipients who got a mail in an earlier attempt, and do not get it again.
+	Reached []string
 }
 
-// Refusal is an answer of a receiver that has not taken a message.
+// Refusal is an answer of a receiver that has not taken a message, or not for all its recipients.
 type Refusal struct {
 	Text string
 	// Wait is for how long the receiver wants no further request; 0 if it has not said.
 	Wait time.Duration
 	// Final means that it objects to the message itself, so that the next one may pass.
 	Final bool
+	// Reached are the recipients of a mail who have it nevertheless. Deferred means that the server has refused at least
+	// one of the others only temporarily.
+	Reached  []string
+	Deferred bool
 }
 
 // Error implements error.
 func (r *Refusal) Error() string { return r.Text }
+
+// Reached returns the recipients who have a mail, although sending it has returned an error.
+func Reached(err error) []string {
+	if refusal, ok := errors.AsType[*Refusal](err); ok {
+		return refusal.Reached
+	}
+	return nil
+}
 
 // Send delivers a message. A heartbeat gets a request without it.
 func (s Sender) Send(ctx context.Context, r *Receiver, m *api.Message) error {
@@ -60,7 +74,7 @@ func (s Sender) Send(ctx context.Context, r *Receiver, m *api.Message) error {
 	} else {
 		err = s.post(ctx, r, m)
 	}
-	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	if err != nil && len(Reached(err)) == 0 && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return fmt.Errorf("%s has not answered within %s", r.url.Host, Patience)
 	}
 	return err
