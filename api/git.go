@@ -108,6 +108,10 @@ type GitRemote struct {
 	// pinned key. Both are "" for HTTP.
 	DeployKey string `json:"deploy_key,omitempty" since:"14"`
 	HostKey   string `json:"host_key,omitempty" since:"14"`
+	// HostKeyType is the type of the pinned key, such as "ssh-ed25519"; "" if it is not known.
+	HostKeyType string `json:"host_key_type,omitempty" since:"15"`
+	// HasToken means that the rack has an access token for an HTTPS URL. No call returns the token.
+	HasToken bool `json:"has_token,omitempty" since:"15"`
 	// Internal means that the server had an internal address when an admin connected it, and so may have one.
 	Internal bool `json:"internal,omitempty" since:"14"`
 }

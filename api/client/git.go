@@ -32,11 +32,23 @@ func (c *Client) GitConnections(ctx context.Context, app api.AppName) ([]api.Git
 
 // ConnectGit lets an app follow a branch, or replaces the settings of its connection. The head is deployed.
 func (c *Client) ConnectGit(ctx context.Context, app api.AppName, s api.GitSettings) (api.GitInfo, error) {
+	return c.ConnectGitWithToken(ctx, app, s, "")
+}
+
+// ConnectGitWithToken is ConnectGit for a private repository with an HTTPS URL. The token is TOKEN or USER:TOKEN, and
+// replaces the one that the connection has; "" keeps that one.
+func (c *Client) ConnectGitWithToken(
+	ctx context.Context, app api.AppName, s api.GitSettings, token string,
+) (api.GitInfo, error) {
+	const tokenFormat = 15
+	if err := c.checkFormat(ctx, token != "", tokenFormat); err != nil {
+		return api.GitInfo{}, err
+	}
 	if err := c.checkCompany(ctx, s.Tag != "" || len(s.Ignore) > 0); err != nil {
 		return api.GitInfo{}, err
 	}
 	return one[api.GitInfo](c.rpc.ConnectGit(ctx,
-		&pb.ConnectGitRequest{App: string(app), Settings: pb.Marshal(s), RequestId: requestID()}))
+		&pb.ConnectGitRequest{App: string(app), Settings: pb.Marshal(s), Token: token, RequestId: requestID()}))
 }
 
 // DisconnectGit ends the connection of an app, and removes its previews. The app keeps running.

@@ -70,10 +70,15 @@ func (c *Client) checkKnowsTeams(ctx context.Context, named bool) (err error) {
 // checkCompany returns an error if something is asked for that a rack before version 0.4 would leave out without a
 // word.
 func (c *Client) checkCompany(ctx context.Context, asked bool) error {
+	const format = 13
+	return c.checkFormat(ctx, asked, format)
+}
+
+// checkFormat returns an error if something is asked for that needs a newer format than the rack has.
+func (c *Client) checkFormat(ctx context.Context, asked bool, format uint32) error {
 	if !asked {
 		return nil
 	}
-	const format = 13
 	u, err := one[api.Upgrade](c.rpc.PlanUpgrade(ctx, &pb.PlanUpgradeRequest{}))
 	if err == nil && u.Format < format {
 		err = api.Errorf(api.CodeConflict, "the rack has format %d, and this needs format %d; upgrade it first, and finish "+

@@ -35,8 +35,14 @@ func (r *rack) types(line string, texts ...string) {
 // tries runs a command line of the CLI, and returns what it has printed.
 func (r *rack) tries(line string) (string, error) {
 	r.t.Helper()
+	return r.triesWith(line, "")
+}
+
+// triesWith is tries with a standard input.
+func (r *rack) triesWith(line, input string) (string, error) {
+	r.t.Helper()
 	var out strings.Builder
-	s := cli.New(strings.NewReader(""), &out, &out, nil)
+	s := cli.New(strings.NewReader(input), &out, &out, nil)
 	s.Rack = r.Client
 	root := &cobra.Command{Use: "slipway", SilenceErrors: true, SilenceUsage: true}
 	root.PersistentFlags().StringVarP(&s.AppFlag, "app", "a", "", "")

@@ -27,8 +27,9 @@ import (
 type Server struct {
 	// HTTP and SSH are the beginnings of URLs. The name of a repository follows after a slash.
 	HTTP, SSH string
-	// Mux serves HTTP. Tests may add routes.
-	Mux *http.ServeMux
+	// Mux serves HTTP. Tests may add routes, which can pass requests on to Backend.
+	Mux     *http.ServeMux
+	Backend http.Handler
 	// OldProtocol makes SSH ignore GIT_PROTOCOL, as OpenSSH does by default.
 	OldProtocol atomic.Bool
 	// Connections counts those that it has accepted.
@@ -47,8 +48,9 @@ func Start(t testing.TB) *Server {
 	s := &Server{t: t, dir: t.TempDir(), Mux: http.NewServeMux()}
 	program, err := exec.LookPath("git")
 	s.must(err)
-	s.Mux.Handle("/", &cgi.Handler{Path: program, Args: []string{"http-backend"}, Stderr: io.Discard,
-		Env: []string{"GIT_PROJECT_ROOT=" + s.dir, "GIT_HTTP_EXPORT_ALL=1"}})
+	s.Backend = &cgi.Handler{Path: program, Args: []string{"http-backend"}, Stderr: io.Discard,
+		Env: []string{"GIT_PROJECT_ROOT=" + s.dir, "GIT_HTTP_EXPORT_ALL=1"}}
+	s.Mux.Handle("/", s.Backend)
 	web := &httptest.Server{Listener: s.listen(), Config: &http.Server{Handler: s.Mux}}
 	web.Start()
 	t.Cleanup(web.Close)
@@ -110,6 +112,17 @@ func (s *Server) Commit(repository, message, file, text string) string {
 	s.Git(repository, "", "add", file)
 	s.Git(repository, "", "commit", "--allow-empty", "-m", message)
 	return s.Git(repository, "", "rev-parse", "HEAD")
+}
+
+// Protect makes a repository private over HTTP. accepts checks the user name and the token of each request.
+func (s *Server) Protect(repository string, accepts func(user, token string) bool) {
+	s.Mux.HandleFunc("/"+repository+"/", func(w http.ResponseWriter, r *http.Request) {
+		if user, token, _ := r.BasicAuth(); !accepts(user, token) {
+			http.Error(w, "log in", http.StatusUnauthorized)
+			return
+		}
+		s.Backend.ServeHTTP(w, r)
+	})
 }
 
 // Allow sets the one key that SSH accepts, as a line of authorized_keys.

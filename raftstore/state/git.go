@@ -54,7 +54,8 @@ type GitConnection struct {
 	Hook string `json:",omitempty"`
 	// Settled is the last commit that was deployed or rejected. It stays when the app is rolled back.
 	Settled string `json:",omitempty" since:"13"`
-	// SealedKey is the private half of Remote.DeployKey, encrypted with the servers' keyring.
+	// SealedKey is the private half of Remote.DeployKey, or the token of an HTTPS URL. It is encrypted with the servers'
+	// keyring.
 	SealedKey []byte `json:",omitempty" since:"14"`
 	// ChosenBy has the names of those who chose its source. Read it with Choosers.
 	ChosenBy []string `json:",omitempty" since:"15"`

@@ -20,6 +20,8 @@ type (
 	StartGitRun struct {
 		Run   api.GitRun
 		After *int `json:",omitempty"`
+		// Behind means that the commit is an ancestor of the head, which stays as it is.
+		Behind bool `json:",omitempty" since:"15"`
 	}
 	// MoveGitRun records the progress of a run. One that has ended cannot change.
 	MoveGitRun struct {
@@ -30,6 +32,10 @@ type (
 		Deployment api.DeploymentID
 		// Rejected means that a person has rejected its proposal.
 		Rejected bool `json:",omitempty" since:"13"`
+		// Title, Author and Skip are what the run's fetch has found in its commit. Zero values change nothing.
+		Title  string `json:",omitempty" since:"15"`
+		Author string `json:",omitempty" since:"15"`
+		Skip   bool   `json:",omitempty" since:"15"`
 	}
 	// TellGitRun records that the host knows a status of a run.
 	TellGitRun struct {
@@ -162,7 +168,7 @@ func (cmd StartGitRun) apply(c *change) *api.Error {
 	}
 	g, r := *old, cmd.Run
 	g.Runs++
-	if r.Pull == 0 && r.Branch == g.Branch {
+	if r.Pull == 0 && r.Branch == g.Branch && !cmd.Behind {
 		g.Head, g.Changed = r.Commit, c.Index()
 	}
 	r.Number, r.Created = g.Runs, c.at
@@ -195,6 +201,7 @@ func (cmd MoveGitRun) apply(c *change) *api.Error {
 	}
 	r := *old
 	r.Status, r.Message, r.Deployment = cmd.Status, cmd.Message, cmp.Or(cmd.Deployment, r.Deployment)
+	r.Title, r.Author, r.Skip = cmp.Or(cmd.Title, r.Title), cmp.Or(cmd.Author, r.Author), cmd.Skip || r.Skip
 	if r.Status.Ended() {
 		r.Ended = c.at
 		c.event("git."+string(r.Status), r.App, r.Commit, r.Message)

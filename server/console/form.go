@@ -83,7 +83,7 @@ func (f *form) keep(l *call, overtaken bool) {
 	for i := range f.Fields {
 		if one := &f.Fields[i]; one.Stored && overtaken {
 			one.Help = strings.TrimSpace(one.Help + " This field now shows the current value instead of what you entered.")
-		} else if one.Kind != "hidden" {
+		} else if one.Kind != "hidden" && one.Kind != "password" { // no page repeats a secret
 			one.Value = l.r.PostForm.Get(one.Name)
 		}
 	}

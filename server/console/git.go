@@ -64,11 +64,15 @@ func (l *call) lines(name string) (all []string) {
 
 const (
 	exampleURL = "https://git.example.com/acme/shop.git"
-	urlHelp    = "Use the HTTPS URL for a public repository. For a private one, use the SSH URL, and you will get a " +
-		"deploy key to add to it."
+	urlHelp    = "Use the HTTPS URL for a public repository. For a private one, add an access token, or use the " +
+		"SSH URL, and you will get a deploy key to add to it."
 	dirHelp      = "Leave empty if the app is at the root of the repository."
 	addDeployKey = "To start deploying, add the deploy key to the repository."
 )
+
+var gitTokenField = field{Name: "accesstoken", Label: "Access token", Kind: "password",
+	Help: "Only for a private repository with an HTTPS URL. Enter TOKEN or USER:TOKEN. It will not be shown again. " +
+		"Leave empty to keep a stored token."}
 
 func hostKeyField(value string) field {
 	return field{Name: "hostkey", Label: "SSH host key", More: true, Value: value, Hint: "SHA256:…",
@@ -95,6 +99,7 @@ func askConnectGit(l *call) (*form, error) {
 		Fields: []field{host,
 			{Name: "repository", Label: "Repository", Required: true, Hint: exampleURL, Value: old.Repository,
 				Help: urlHelp + " With a git host, you can enter just OWNER/NAME."},
+			gitTokenField,
 			{Name: "branch", Label: "Branch", Value: old.Branch, Help: "Leave empty to use the default branch."},
 			{Name: "tag", Label: "Deploy tags instead of a branch", More: true, Value: old.Tag,
 				Help: "A pattern such as v*. The matching tag with the highest version is deployed."},
@@ -112,10 +117,11 @@ func askConnectGit(l *call) (*form, error) {
 			hostKeyField(old.HostKey),
 		},
 		do: func() (outcome, error) {
-			now, err := l.rack.ConnectGit(l, l.app(), api.GitSettings{Host: l.field("host"), Repository: l.field("repository"),
+			set := api.GitSettings{Host: l.field("host"), Repository: l.field("repository"),
 				Branch: l.field("branch"), Dir: l.field("dir"), Manifest: l.field("manifest"), Paths: l.lines("paths"),
 				Wait: l.checked("wait"), Checks: l.lines("checks"), Ignore: l.lines("ignore"), Tag: l.field("tag"),
-				HostKey: l.field("hostkey")})
+				HostKey: l.field("hostkey")}
+			now, err := l.rack.ConnectGitWithToken(l, l.app(), set, l.field(gitTokenField.Name))
 			if now.Reason == api.ReasonDeployKey {
 				return said(addDeployKey, err)
 			}

@@ -226,6 +226,7 @@ func askNewFromURL(l *call) *form {
 		Says: "The rack deploys the branch now, and again every time you push to it.",
 		Fields: []field{
 			{Name: "repository", Label: "Repository URL", Required: true, Hint: exampleURL, Help: urlHelp},
+			gitTokenField,
 			{Name: "branch", Label: "Branch", Help: "Leave empty to use the default branch."},
 			databaseField(), variablesField, portField, dirField, fileField, hostKeyField(""),
 		},
@@ -245,8 +246,9 @@ func (l *call) newConnectedApp(host, repository string) (outcome, error) {
 			_, err = l.rack.ChangeManifest(l, app, changes...)
 		}
 		if err == nil {
-			g, err = l.rack.ConnectGit(l, app, api.GitSettings{Host: host, Repository: repository,
-				Branch: l.field("branch"), Dir: l.field("dir"), Manifest: l.field("file"), HostKey: l.field("hostkey")})
+			g, err = l.rack.ConnectGitWithToken(l, app, api.GitSettings{Host: host, Repository: repository,
+				Branch: l.field("branch"), Dir: l.field("dir"), Manifest: l.field("file"), HostKey: l.field("hostkey")},
+				l.field(gitTokenField.Name))
 		}
 		return err
 	})

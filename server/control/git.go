@@ -74,7 +74,7 @@ func (s *Server) connectGit(ctx context.Context, r *pb.ConnectGitRequest) (info 
 	if err := checkGitSettings(&set); err != nil {
 		return info, err
 	}
-	cmd, err := s.connectionTo(ctx, v, a, set)
+	cmd, err := s.connectionTo(ctx, v, a, set, strings.TrimSpace(r.GetToken()))
 	if err != nil {
 		return info, err
 	}
@@ -84,7 +84,9 @@ func (s *Server) connectGit(ctx context.Context, r *pb.ConnectGitRequest) (info 
 	if _, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "connect", cmd); err != nil {
 		return info, err
 	}
-	s.hint(cmd.Settings.Host, cmd.RepositoryID)
+	if cmd.Problem == "" { // a server that has just refused the rack is not asked again before the next poll
+		s.hint(cmd.Settings.Host, cmd.RepositoryID)
+	}
 	v = s.cfg.Store.View()
 	g, gone := v.Connected(a.Name)
 	if gone != nil {
@@ -94,20 +96,25 @@ func (s *Server) connectGit(ctx context.Context, r *pb.ConnectGitRequest) (info 
 }
 
 // connectionTo returns the command that connects an app. A URL goes through the git host that it belongs to. If there
-// is none, or the app may not use it for this repository, the rack reads the URL directly.
+// is none, or the app may not use it for this repository, or a token is given, the rack reads the URL directly.
 func (s *Server) connectionTo(
-	ctx context.Context, v *state.View, a *api.App, set api.GitSettings,
+	ctx context.Context, v *state.View, a *api.App, set api.GitSettings, token string,
 ) (state.ConnectGit, error) {
 	if set.Host != "" || !githosts.IsURL(set.Repository) {
+		if token != "" {
+			return state.ConnectGit{}, api.Errorf(api.CodeInvalid,
+				"a git host has its own token; leave out the token, or give the repository's HTTPS URL and no host")
+		}
 		return s.connectAtHost(ctx, v, a, set)
 	}
 	g, none := v.Connected(a.Name)
-	if _, err := hostOf(v, new(set)); api.CodeOf(err) == api.CodeNotFound || none == nil && g.Remote != nil {
-		return s.connectDirectly(ctx, v, a, set)
+	_, unknown := hostOf(v, new(set))
+	if api.CodeOf(unknown) == api.CodeNotFound || none == nil && g.Remote != nil || token != "" {
+		return s.connectDirectly(ctx, v, a, set, token)
 	}
 	cmd, refusal := s.connectAtHost(ctx, v, a, set)
 	if code := api.CodeOf(refusal); code == api.CodeDenied || code == api.CodeNotFound {
-		if public, err := s.connectDirectly(ctx, v, a, set); err == nil {
+		if public, err := s.connectDirectly(ctx, v, a, set, ""); err == nil {
 			return public, nil
 		}
 	}
@@ -196,11 +203,8 @@ func checkGitSettings(set *api.GitSettings) error {
 	return cmp.Or(githosts.CheckFingerprint(set.HostKey), githosts.CheckPaths(set.Paths), githosts.CheckTag(set.Tag))
 }
 
-// hostError explains why a repository was not read. h is nil if it has no git host.
+// hostError explains why a repository was not read.
 func hostError(h *state.GitHost, repository string, err error) error {
-	if h == nil {
-		return directError(repository, err)
-	}
 	if githosts.Missing(err) {
 		return api.Errorf(api.CodeNotFound, "%s has no repository %s that %s may read; check the name, or give it access",
 			h.URL, repository, h.Account)
@@ -217,9 +221,17 @@ func headOf(ctx context.Context, h *state.GitHost, repo githosts.Repository, bra
 		return head, hostError(h, repo.Name, err)
 	}
 	if head.Commit == "" {
-		return head, api.Errorf(api.CodeNotFound, "%s has no branch %q; push it, or name another one", repo.Name, branch)
+		return head, noBranch(repo.Name, branch)
 	}
 	return head, nil
+}
+
+func noBranch(repository, branch string) error {
+	return api.Errorf(api.CodeNotFound, "%s has no branch %q; push it, or name another one", repository, branch)
+}
+
+func noTag(repository, pattern string) error {
+	return api.Errorf(api.CodeNotFound, "%s has no tag like %s; push one, or name a branch", repository, pattern)
 }
 
 // DisconnectGit ends the connection of an app.
@@ -311,7 +323,7 @@ func setHead(
 	}
 	run.Commit, run.Tag = head.Commit, head.Tag
 	if head.Commit == "" {
-		return api.Errorf(api.CodeNotFound, "%s has no tag like %s; push one, or name a branch", repo.Name, g.Tag)
+		return noTag(repo.Name, g.Tag)
 	}
 	return nil
 }

@@ -20,9 +20,9 @@ func needsGitHost(feature string) error {
 		"OWNER/NAME", feature)
 }
 
-// connectDirectly returns the command that connects an app to a URL, without a git host.
+// connectDirectly returns the command that connects an app to a URL, without a git host. It logs in once.
 func (s *Server) connectDirectly(
-	ctx context.Context, v *state.View, a *api.App, set api.GitSettings,
+	ctx context.Context, v *state.View, a *api.App, set api.GitSettings, token string,
 ) (cmd state.ConnectGit, err error) {
 	address, err := githosts.ParseAddress(set.Repository)
 	if err := cmp.Or(err, checkDirectSettings(address, set), needFormat(v, state.FormatV05)); err != nil {
@@ -30,31 +30,60 @@ func (s *Server) connectDirectly(
 	}
 	set.Repository = address.String()
 	g, err := s.directConnection(v, a, address)
+	if err == nil && token != "" {
+		g, err = s.withToken(v, *g, address, token)
+	}
 	if err != nil {
 		return cmd, err
 	}
-	direct, err := git.Direct(v, s.secrets, g)
-	if err != nil {
-		return cmd, err
-	}
-	direct.HostKey = cmp.Or(set.HostKey, direct.HostKey)
-	hostKey, err := direct.Probe(ctx)
-	if api.ReasonOf(err) == api.ReasonInternalAddress && s.cfg.Callers.IsAdmin(ctx) {
-		direct.Internal = true
-		hostKey, err = direct.Probe(ctx)
-	}
-	if err != nil {
-		return cmd, directError(set.Repository, err)
-	}
-	direct.HostKey = hostKey
+	found, internal, err := s.findFirst(ctx, v, g, set)
+	set.Branch = found.Branch
 	cmd = state.ConnectGit{App: a.Name, Settings: set, RepositoryID: g.RepositoryID, SealedKey: g.SealedKey,
-		Remote: &api.GitRemote{DeployKey: g.Remote.DeployKey, HostKey: hostKey, Internal: direct.Internal}}
-	err = findBranch(ctx, direct.Repository(), &cmd.Settings)
-	if api.ReasonOf(err) == api.ReasonDeployKey { // nobody can add the key before the rack has stored and shown it
+		Remote: &api.GitRemote{DeployKey: g.Remote.DeployKey, HostKey: found.HostKey.Fingerprint,
+			HasToken: g.Remote.HasToken, Internal: internal}}
+	if v.Format() >= state.FormatV06 {
+		cmd.Remote.HostKeyType = found.HostKey.Type
+	}
+	switch {
+	case api.ReasonOf(err) == api.ReasonDeployKey: // nobody can add the key before the rack has stored and shown it
 		cmd.Problem = err.Error()
 		return cmd, nil
+	case err == nil && set.Tag == "" && found.Head.Commit == "":
+		return cmd, noBranch(set.Repository, set.Branch)
 	}
 	return cmd, err
+}
+
+// findFirst lists a repository with the settings that it is about to get. It reports whether the server is exempt from
+// the guard on internal addresses.
+func (s *Server) findFirst(
+	ctx context.Context, v *state.View, g *state.GitConnection, set api.GitSettings,
+) (found githosts.Found, internal bool, err error) {
+	direct, err := git.Direct(v, s.secrets, g)
+	if err != nil {
+		return found, false, err
+	}
+	if set.HostKey != "" && set.HostKey != direct.HostKey.Fingerprint {
+		direct.HostKey = githosts.HostKey{Fingerprint: set.HostKey}
+	}
+	found, err = direct.Find(ctx, set.Branch, set.Tag)
+	if api.ReasonOf(err) == api.ReasonInternalAddress && s.cfg.Callers.IsAdmin(ctx) { // the server has seen nothing yet
+		direct.Internal = true
+		found, err = direct.Find(ctx, set.Branch, set.Tag)
+	}
+	return found, direct.Internal, directError(set.Repository, err)
+}
+
+// withToken returns a copy of a connection that has a new token.
+func (s *Server) withToken(
+	v *state.View, g state.GitConnection, address githosts.Address, token string,
+) (_ *state.GitConnection, err error) {
+	if err := cmp.Or(address.CheckToken(token), needFormat(v, state.FormatV06)); err != nil {
+		return nil, err
+	}
+	g.Remote = &api.GitRemote{HasToken: true, Internal: g.Remote.Internal}
+	g.SealedKey, err = s.secrets.SealDeployKey(g.RepositoryID, token)
+	return &g, err
 }
 
 func checkDirectSettings(address githosts.Address, set api.GitSettings) error {
@@ -92,20 +121,6 @@ func (s *Server) directConnection(v *state.View, a *api.App, address githosts.Ad
 	return g, err
 }
 
-// findBranch checks that the rack can read what an app is to follow, and fills in the default branch.
-func findBranch(ctx context.Context, repo githosts.Repository, set *api.GitSettings) (err error) {
-	switch {
-	case set.Tag != "":
-		_, err = repo.HighestTag(ctx, set.Tag)
-	case set.Branch == "":
-		set.Branch, err = repo.DefaultBranch(ctx)
-	default:
-		_, err = headOf(ctx, nil, repo, set.Branch)
-		return err
-	}
-	return directError(repo.Name, err)
-}
-
 // directError names the repository in an error. A git server that fails is no failure of the rack.
 func directError(repository string, err error) error {
 	if err == nil {
@@ -123,17 +138,51 @@ func (s *Server) findDirectHead(
 	ctx context.Context, v *state.View, g *state.GitConnection, run *api.GitRun, byTag bool,
 ) error {
 	direct, err := git.Direct(v, s.secrets, g)
+	if err == nil && run.Branch != "" {
+		err = githosts.CheckBranch(run.Branch)
+	}
 	if err != nil {
 		return err
 	}
-	if run.Branch == "" && !byTag {
-		if run.Branch, err = direct.Repository().DefaultBranch(ctx); err != nil {
+	tag := ""
+	if byTag {
+		tag = g.Tag
+	}
+	var found githosts.Found
+	if g.Branch == "" && g.Tag == "" {
+		if found, err = s.noteDefaultBranch(ctx, direct, g); err != nil {
+			return err
+		}
+		run.Branch = cmp.Or(run.Branch, found.Branch)
+	}
+	if found.Head.Commit == "" || found.Branch != run.Branch {
+		if found, err = direct.Find(ctx, run.Branch, tag); err != nil {
 			return directError(g.Repository, err)
 		}
 	}
-	err = setHead(ctx, nil, direct.Repository(), g, run, byTag)
+	run.Branch, run.Commit, run.Tag = found.Branch, found.Head.Commit, found.Head.Tag
 	if last := v.LastGitRun(g.App, 0); last != nil && last.Commit == run.Commit {
 		run.Title = last.Title
 	}
-	return err
+	switch {
+	case run.Commit != "":
+		return nil
+	case byTag:
+		return noTag(g.Repository, g.Tag)
+	}
+	return noBranch(g.Repository, run.Branch)
+}
+
+// noteDefaultBranch stores the branch of a connection that was made before its repository could be read. Otherwise the
+// next poll would not know that a run is for that branch, and would replace it with its own.
+func (s *Server) noteDefaultBranch(
+	ctx context.Context, direct githosts.Direct, g *state.GitConnection,
+) (githosts.Found, error) {
+	found, err := direct.Find(ctx, "", "")
+	if err != nil {
+		return found, directError(g.Repository, err)
+	}
+	_, err = s.propose(ctx, s.request(ctx, ""), "branch",
+		state.NoteGit{App: g.App, Repository: g.Repository, NoHook: g.NoHook, Branch: found.Branch})
+	return found, err
 }

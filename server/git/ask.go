@@ -96,14 +96,19 @@ func (r *repo) history(ctx context.Context, at githosts.Repository, commit strin
 	if err != nil {
 		return nil, err
 	}
-	for _, h := range heads {
-		all = append(all, git.Head(h))
-	}
+	all = headsOf(heads)
 	if r.histories == nil || len(r.histories) > 100 {
 		r.histories = map[string][]git.Head{}
 	}
 	r.histories[commit] = all
 	return all, nil
+}
+
+func headsOf(heads []githosts.Head) (all []git.Head) {
+	for _, h := range heads {
+		all = append(all, git.Head(h))
+	}
+	return all
 }
 
 // askChecks asks for the checks of a commit. Part of them would look like all, so a failure leaves none.

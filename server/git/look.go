@@ -28,7 +28,7 @@ const (
 	hintBurst, hintSteady = 20, 15 * time.Second
 	// hookAgain is the pause after a host has refused a webhook.
 	hookAgain = time.Hour
-	// looksMax limits the looks at one host that run at once.
+	// looksMax limits the looks that run at once: at one git host, or of one team without a git host.
 	looksMax = 8
 )
 
@@ -48,8 +48,10 @@ type host struct {
 	err    error
 	// Only the loop uses these. paid counts the calls for which free was moved, which is when it may poll again.
 	looks int
-	paid  int64
-	free  time.Time
+	// lookingAt counts the looks by server, without a git host.
+	lookingAt map[string]int
+	paid      int64
+	free      time.Time
 }
 
 func (h *host) close() {
@@ -58,13 +60,37 @@ func (h *host) close() {
 	}
 }
 
-// noHost is the host of all repositories that are read directly. It has no client, and only paces their polls.
+// noHost is the host of all repositories that are read directly.
 const noHost = ""
 
-func (t *loop) host(name string) *host {
-	if name == noHost {
-		return t.hosts[noHost]
+// hostOf returns the host of a repository. Without a git host that has no client, and only paces the team's polls.
+func (t *loop) hostOf(r *repo) *host {
+	if r.host != noHost {
+		return t.host(r.host)
 	}
+	if t.teams[r.lane.team] == nil {
+		t.teams[r.lane.team] = &host{record: &state.GitHost{}, lookingAt: map[string]int{}}
+	}
+	return t.teams[r.lane.team]
+}
+
+// busy reports whether a repository has to wait until another look has ended.
+func (h *host) busy(r *repo) bool {
+	return h.looks >= looksMax || h.lookingAt[r.lane.server] >= serverMax
+}
+
+// count notes that a look at a server begins or, with -1, ends.
+func (h *host) count(server string, change int) {
+	h.looks += change
+	if h.lookingAt == nil {
+		return
+	}
+	if h.lookingAt[server] += change; h.lookingAt[server] == 0 {
+		delete(h.lookingAt, server)
+	}
+}
+
+func (t *loop) host(name string) *host {
 	record, ok := t.Store.View().GitHost(name)
 	if !ok {
 		return &host{record: &state.GitHost{}, err: fmt.Errorf("git host %s was removed", name)}
@@ -92,6 +118,8 @@ type repoKey struct {
 type repo struct {
 	repoKey
 	apps map[api.AppName]bool
+	// lane is that of its only app, without a git host.
+	lane lane
 	seen *git.Seen
 	// due is when it should be polled. urgent means that it does not wait for its turn.
 	due time.Time
@@ -132,15 +160,23 @@ func (t *loop) track(v *state.View, name api.AppName) *app {
 		delete(t.apps, name)
 		a = nil
 	}
-	if a != nil || !ok {
+	if !ok {
+		return nil
+	}
+	if a != nil {
+		a.lane = laneOf(v, g) // an app can move to another team
+		a.repo.lane = a.lane
 		return a
 	}
 	k := repoKey{g.Host, g.RepositoryID}
 	if t.repos[k] == nil {
 		t.repos[k] = &repo{repoKey: k, apps: map[api.AppName]bool{}}
 	}
-	a = &app{repo: t.repos[k], tasks: map[git.Task]*attempt{}}
-	if last := v.LastGitRun(name, 0); last != nil && last.Status == api.RunWaiting {
+	a = &app{repo: t.repos[k], lane: laneOf(v, g), tasks: map[git.Task]*attempt{}}
+	a.repo.lane = a.lane
+	if g.Remote != nil && g.Problem != "" { // the server may have refused the rack a moment ago
+		a.repo.due = time.Now().Add(pollDefault)
+	} else if last := v.LastGitRun(name, 0); last != nil && last.Status == api.RunWaiting {
 		a.repo.urgent = true
 	}
 	a.repo.apps[name], t.apps[name] = true, a
@@ -150,21 +186,21 @@ func (t *loop) track(v *state.View, name api.AppName) *app {
 // look starts the looks that are due, and returns how long it is until the next one.
 func (t *loop) look(ctx context.Context) (next time.Duration) {
 	t.takeHints()
-	now, oldest := time.Now(), map[string]*repo{}
+	now, oldest := time.Now(), map[*host]*repo{}
 	next = time.Hour
 	for _, r := range t.repos {
-		switch other := oldest[r.host]; {
-		case r.looking:
+		h := t.hostOf(r)
+		switch other := oldest[h]; {
+		case r.looking || h.busy(r): // the end of a look wakes the loop
 		case r.urgent && now.Before(r.free):
 			next = min(next, r.free.Sub(now))
 		case r.urgent:
 			t.begin(ctx, r)
 		case other == nil || r.due.Before(other.due):
-			oldest[r.host] = r
+			oldest[h] = r
 		}
 	}
-	for name, r := range oldest {
-		h := t.host(name)
+	for h, r := range oldest {
 		if wait := max(r.due.Sub(now), h.free.Sub(now)); wait > 0 {
 			next = min(next, wait)
 		} else {
@@ -198,11 +234,12 @@ func (t *loop) takeHints() {
 
 // begin starts a look, unless too many run. The end of one wakes the loop.
 func (t *loop) begin(ctx context.Context, r *repo) {
-	h, apps := t.host(r.host), slices.Sorted(maps.Keys(r.apps))
-	if h.looks >= looksMax {
+	h, apps := t.hostOf(r), slices.Sorted(maps.Keys(r.apps))
+	if h.busy(r) {
 		return
 	}
-	h.looks++
+	server := r.lane.server
+	h.count(server, 1)
 	r.looking, r.urgent, r.free = true, false, time.Now().Add(hintGap)
 	if h.record.Kind == api.GitHub { // each comment of a stranger is a hint
 		r.paid = time.Now().Add(max(time.Until(r.paid), 0) + hintSteady)
@@ -212,16 +249,21 @@ func (t *loop) begin(ctx context.Context, r *repo) {
 	t.spawn(ctx, func() func() {
 		seen := &git.Seen{Index: v.Index(), At: time.Now(), Heads: map[string]git.Head{}, Pulls: map[string][]git.Pull{},
 			Checks: map[string]map[string]string{}, History: map[string][]git.Head{}, Unread: map[api.AppName]string{}}
-		if err := panics.Catch(ctx, func() error { return t.ask(ctx, v, r, h, apps, seen) }); err != nil {
+		err := panics.Catch(ctx, func() error { return t.ask(ctx, v, r, h, apps, seen) })
+		if err != nil {
 			seen = &git.Seen{Index: seen.Index, Problem: err.Error(), Reason: api.ReasonOf(err)}
 		}
-		return func() { t.end(r, h, seen) }
+		return func() {
+			h.count(server, -1)
+			t.end(r, h, seen, r.host == noHost || githosts.Refused(err))
+		}
 	})
 }
 
-func (t *loop) end(r *repo, h *host, seen *git.Seen) {
+// end records a look, and plans the next one. A git host that has failed is soon asked again. But servers count
+// refusals and then block the whole rack, so if a failure may be one, patient is set, and the usual poll is next.
+func (t *loop) end(r *repo, h *host, seen *git.Seen, patient bool) {
 	now, poll := time.Now(), cmp.Or(h.record.Poll, pollDefault)
-	h.looks--
 	r.looking, r.seen = false, seen
 	if h.Host != nil { // all calls count, but polls never stop for long
 		cost := time.Duration(h.Calls()-h.paid) * gapOf(h.Kind)
@@ -230,7 +272,7 @@ func (t *loop) end(r *repo, h *host, seen *git.Seen) {
 	r.failures++
 	if seen.Problem == "" && len(seen.Unread) == 0 {
 		r.failures = 0
-	} else {
+	} else if !patient {
 		poll = min(poll, again.After(r.failures+1))
 	}
 	for name := range r.apps {
@@ -241,7 +283,7 @@ func (t *loop) end(r *repo, h *host, seen *git.Seen) {
 			(last != nil && last.Status == api.RunWaiting || seen.Heads[g.Follows()].Commit != g.Head) {
 			poll = min(poll, checksPoll)
 		}
-		if ok && seen.Index < g.Changed { // it has asked too early
+		if ok && seen.Index < g.Changed && (!patient || seen.Problem == "") { // it has asked too early
 			r.urgent = true
 		}
 	}

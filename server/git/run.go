@@ -81,19 +81,23 @@ func (r *Runner) Hint(host string, repository int64) {
 type loop struct {
 	*Runner
 	hosts map[string]*host
+	// teams paces the polls of each team's repositories without a git host.
+	teams map[api.TeamName]*host
 	repos map[repoKey]*repo
 	apps  map[api.AppName]*app
 	// dirty are the apps that need a step. One that is busy stays there.
 	dirty map[api.AppName]bool
 	// done gets what goroutines want to record at their end.
-	done    chan func()
-	fetches chan struct{}
+	done chan func()
+	// fetches has the turns of the build tasks that run or wait, the oldest first.
+	fetches []*turn
 	workers sync.WaitGroup
 }
 
 // app is what the leader remembers of a connection.
 type app struct {
 	repo  *repo
+	lane  lane
 	tasks map[git.Task]*attempt
 }
 
@@ -103,17 +107,22 @@ type attempt struct {
 	failures int
 	again    time.Time
 	problem  string
+	// failed is when it has last failed.
+	failed time.Time
+	// The other fields are for build tasks. turn is nil unless the task runs or waits for its turn. waits and read are
+	// as in git.Fetch. clear lets the task go on after it has read its commit.
+	turn  *turn
+	waits string
+	read  []git.Head
+	clear func()
 }
-
-const fetchesMax = 4
 
 var again = term.Backoff{Min: time.Second, Max: 5 * time.Minute}
 
 // Run runs the loop until ctx ends. Only the leader may call it.
 func (r *Runner) Run(ctx context.Context) error {
 	t := &loop{Runner: r, hosts: map[string]*host{}, repos: map[repoKey]*repo{}, apps: map[api.AppName]*app{},
-		dirty: map[api.AppName]bool{}, done: make(chan func()), fetches: make(chan struct{}, fetchesMax)}
-	t.hosts[noHost] = &host{record: &state.GitHost{}}
+		dirty: map[api.AppName]bool{}, done: make(chan func()), teams: map[api.TeamName]*host{}}
 	defer t.close()
 	ctx, cancel := context.WithCancel(ctx) // after a panic, close must not wait for the workers
 	defer cancel()
@@ -183,7 +192,8 @@ func (t *loop) step(ctx context.Context, name api.AppName) {
 			delete(t.dirty, name)
 			return
 		}
-		in := git.Input{Now: time.Now(), IDs: api.NewIDs(t.Rand()), Seen: a.repo.seen, Untold: a.untold()}
+		in := git.Input{Now: time.Now(), IDs: api.NewIDs(t.Rand()), Seen: a.repo.seen, Untold: a.untold(),
+			Fetches: a.fetches()}
 		plan := git.Step(v, name, in)
 		for _, cmd := range plan.Commands {
 			if err := term.Try(ctx, t.Store, time.Now, cmd); err != nil { // it stays dirty
@@ -195,6 +205,9 @@ func (t *loop) step(ctx context.Context, name api.AppName) {
 			continue
 		}
 		t.runTasks(ctx, name, a, plan.Tasks)
+		if at := a.tasks[git.Task{Kind: git.Build, Number: plan.Cleared}]; at != nil && at.clear != nil {
+			at.clear()
+		}
 		if !plan.Busy {
 			delete(t.dirty, name)
 		}
@@ -212,12 +225,24 @@ func (a *app) untold() (problem string) {
 	return problem
 }
 
+// fetches returns the state of the build tasks, for the step.
+func (a *app) fetches() map[int]git.Fetch {
+	all := map[int]git.Fetch{}
+	for task, at := range a.tasks {
+		if task.Kind == git.Build {
+			all[task.Number] = git.Fetch{Running: at.cancel != nil, Waits: at.waits, Problem: at.problem, Read: at.read}
+		}
+	}
+	return all
+}
+
 // runTasks stops the tasks that are not wanted, and starts the others. Each runs once at a time.
 func (t *loop) runTasks(ctx context.Context, name api.AppName, a *app, wanted []git.Task) {
 	for task, at := range a.tasks {
 		switch {
 		case slices.Contains(wanted, task):
 		case at.cancel == nil:
+			t.endTurn(at)
 			delete(a.tasks, task)
 		case task.Kind != git.Status && task.Kind != git.Comment: // the host may get these in any case
 			at.cancel()
@@ -229,18 +254,70 @@ func (t *loop) runTasks(ctx context.Context, name api.AppName, a *app, wanted []
 			at = &attempt{}
 			a.tasks[task] = at
 		}
-		if at.cancel != nil || time.Now().Before(at.again) {
-			continue
+		switch {
+		case at.cancel != nil:
+		case !a.due(at):
+			t.endTurn(at)
+		case task.Kind != git.Build || t.takeTurn(a, at):
+			t.start(ctx, name, a, task)
 		}
-		own, cancel := context.WithCancel(ctx)
-		at.cancel = cancel
-		h := t.host(a.repo.host)
-		t.spawn(ctx, func() func() {
-			defer cancel()
-			err := panics.Catch(ctx, func() error { return t.do(own, h, name, task) })
-			return func() { t.dirty[name] = true; at.end(err) }
-		})
 	}
+}
+
+// due reports whether a task may be tried. After a failure, a server without a git host must first have answered a
+// poll, so one that refuses the rack gets nothing but the usual polls.
+func (a *app) due(at *attempt) bool {
+	if seen := a.repo.seen; at.failures > 0 && a.repo.host == noHost &&
+		(seen == nil || seen.Problem != "" || seen.At.Before(at.failed)) {
+		return false
+	}
+	return !time.Now().Before(at.again)
+}
+
+// takeTurn reports whether a build task may start now. If not, it keeps its place in the queue.
+func (t *loop) takeTurn(a *app, at *attempt) bool {
+	if at.turn == nil {
+		at.turn = &turn{}
+		t.fetches = append(t.fetches, at.turn)
+	}
+	at.turn.lane = a.lane
+	at.waits = at.turn.waits(t.fetches)
+	at.turn.running = at.waits == ""
+	return at.turn.running
+}
+
+func (t *loop) endTurn(at *attempt) {
+	t.fetches = slices.DeleteFunc(t.fetches, func(other *turn) bool { return other == at.turn })
+	at.turn, at.waits = nil, ""
+}
+
+// start does a task in a goroutine.
+func (t *loop) start(ctx context.Context, name api.AppName, a *app, task git.Task) {
+	at, h := a.tasks[task], t.hostOf(a.repo)
+	own, cancel := context.WithCancel(ctx)
+	cleared := make(chan struct{})
+	at.cancel, at.clear = cancel, sync.OnceFunc(func() { close(cleared) })
+	j := job{loop: t, report: func(history []git.Head) error {
+		select {
+		case t.done <- func() { at.read, t.dirty[name] = history, true }:
+		case <-own.Done():
+		}
+		select {
+		case <-cleared:
+			return nil
+		case <-own.Done():
+			return own.Err()
+		}
+	}}
+	t.spawn(ctx, func() func() {
+		defer cancel()
+		err := panics.Catch(ctx, func() error { return j.do(own, h, name, task) })
+		return func() {
+			t.dirty[name] = true
+			t.endTurn(at)
+			at.end(err)
+		}
+	})
 }
 
 func (at *attempt) end(err error) {
@@ -249,7 +326,8 @@ func (at *attempt) end(err error) {
 		at.failures, at.problem = 0, ""
 		return
 	}
-	at.again, at.problem = time.Now().Add(again.After(at.failures+1)), err.Error()
+	at.failed, at.problem = time.Now(), err.Error()
+	at.again = at.failed.Add(again.After(at.failures + 1))
 	at.failures++
 }
 

@@ -36,18 +36,21 @@ type job struct {
 	v    *state.View
 	g    *state.GitConnection
 	repo githosts.Repository
+	// report tells the step what a fetch has read without a git host, and waits until the run may go on. That is when
+	// the commit does not ask to be skipped, and the builds of older commits have stopped.
+	report func(history []git.Head) error
 }
 
 // do does a task. An error means that it should be tried again.
-func (t *loop) do(ctx context.Context, h *host, app api.AppName, task git.Task) error {
-	j := job{loop: t, v: t.Store.View()}
+func (j job) do(ctx context.Context, h *host, app api.AppName, task git.Task) error {
+	j.v = j.Store.View()
 	g, ok := j.v.GitConnection(app)
 	if h.err != nil || !ok {
 		return h.err
 	}
 	j.g, j.repo = g, h.Repository(g.RepositoryID, g.Repository)
 	if g.Remote != nil {
-		direct, err := Direct(j.v, t.Secrets, g)
+		direct, err := Direct(j.v, j.Secrets, g)
 		if err != nil {
 			return err
 		}
@@ -71,10 +74,13 @@ func (t *loop) do(ctx context.Context, h *host, app api.AppName, task git.Task) 
 	if code := api.CodeOf(err); code == api.CodeInternal || code == api.CodeUnavailable || code == api.CodeNotLeader ||
 		api.ReasonOf(err) == api.ReasonManifestChanged ||
 		code == api.CodeExhausted && task.Kind == git.Open { // a quota may have room later
+		if task.Kind == git.Build { // the step writes its message
+			return err
+		}
 		move.Status = r.Status
 	}
 	if move.Status != r.Status || move.Message != r.Message {
-		return errors.Join(err, term.Try(ctx, t.Store, time.Now, move))
+		return errors.Join(err, term.Try(ctx, j.Store, time.Now, move))
 	}
 	return err
 }
@@ -145,7 +151,8 @@ func (j job) build(ctx context.Context, r *api.GitRun) error {
 	if j.Read == nil {
 		return api.Errorf(api.CodeConflict, "this server reads no sources")
 	}
-	return j.withFiles(ctx, r, func(dir string, got githosts.Fetched) error {
+	return j.withFiles(ctx, r, func(r *api.GitRun, dir string, got githosts.Fetched) error {
+		ctx := j.As(ctx, r.Author, r.Target) // the fetch may have found out who that is
 		src, err := j.Read(ctx, uploads.Upload{App: r.Target, Dir: dir, File: j.g.Manifest, Committed: true,
 			Earlier:  func() (string, map[string]string, error) { return j.Rack.Earlier(r.Target) },
 			Manifest: func() (api.ManifestInfo, error) { return j.Rack.Manifest(r.App) }})
@@ -165,13 +172,9 @@ func (j job) build(ctx context.Context, r *api.GitRun) error {
 }
 
 // withFiles calls use with a directory that has the files of the app, or skips a run that changes none.
-func (j job) withFiles(ctx context.Context, r *api.GitRun, use func(dir string, got githosts.Fetched) error) error {
-	select {
-	case j.fetches <- struct{}{}:
-		defer func() { <-j.fetches }()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+func (j job) withFiles(
+	ctx context.Context, r *api.GitRun, use func(r *api.GitRun, dir string, got githosts.Fetched) error,
+) error {
 	if err := os.MkdirAll(j.Dir, 0o700); err != nil {
 		return err
 	}
@@ -186,14 +189,32 @@ func (j job) withFiles(ctx context.Context, r *api.GitRun, use func(dir string, 
 	if err := errors.Join(os.Mkdir(f.Work, 0o700), os.MkdirAll(f.Into, 0o755)); err != nil {
 		return err
 	}
+	if j.g.Remote != nil {
+		f.History = git.Polled(j.g, r) && r.Tag == ""
+		f.Read = func(heads []githosts.Head) error {
+			history := headsOf(heads)
+			r = git.Described(j.g, *r, history[0])
+			return j.report(history)
+		}
+	}
 	got, err := j.Fetch(j.repo, ctx, f)
 	switch {
 	case err != nil:
 		return err
+	case got.Unchanged && j.outdated(r, f.Since):
+		return nil // the task starts again
 	case got.Unchanged:
 		return j.skip(ctx, r, fmt.Sprintf("no file of the app differs from commit %.10s", f.Since))
 	}
-	return use(f.Into, got)
+	return use(r, f.Into, got)
+}
+
+// outdated reports whether a run must be compared with another commit now: an older run has got on during its fetch.
+func (j job) outdated(r *api.GitRun, since string) bool {
+	j.v = j.Store.View()
+	g, ok := j.v.GitConnection(r.App)
+	j.g = g
+	return ok && j.comparison(r) != since
 }
 
 // clearDir removes what a leader that was killed has left.

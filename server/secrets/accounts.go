@@ -28,12 +28,12 @@ func (s *Box) SealGitHost(name, url string, secrets state.GitSecrets) ([]byte, e
 	return seal(s.keyring, secrets, "git/"+name+"/"+url)
 }
 
-// DeployKey opens the private SSH key of a connection; "" if it has none.
+// DeployKey opens the private SSH key of a connection, or its token; "" if it has none.
 func (s *Box) DeployKey(g *state.GitConnection) (string, error) {
 	return open[string](s.keyring, g.SealedKey, fmt.Sprint("deploy-key/", g.RepositoryID))
 }
 
-// SealDeployKey seals the private SSH key of a connection. Its repository ID stays when the app is renamed.
+// SealDeployKey seals a connection's private SSH key or token. Its repository ID stays when the app is renamed.
 func (s *Box) SealDeployKey(repository int64, key string) ([]byte, error) {
 	return seal(s.keyring, key, fmt.Sprint("deploy-key/", repository))
 }

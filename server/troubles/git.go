@@ -34,7 +34,7 @@ func (s *search) git(a *api.App) {
 	case r == nil:
 		return
 	case r.Status == api.RunQueued && r.Message != "" && s.Now.Sub(r.Created) >= gitGrace:
-		t.Summary = fmt.Sprintf("commit %.10s cannot be fetched", r.Commit)
+		t.Summary = fmt.Sprintf("commit %.10s cannot be fetched yet", r.Commit)
 		t.Since, t.Evidence = r.Created, []string{r.Message}
 	case s.behindBranch(a, g, r):
 		t.State, t.Since = "behind", r.Created

@@ -76,6 +76,7 @@ func (s CLI) changeGit(
 
 func (s CLI) connectCommand() *cobra.Command {
 	var set api.GitSettings
+	withToken := false
 	c := s.NewCommand(shell.Command{
 		Use: "connect REPOSITORY", Short: "Connect an app to a git repository", Args: shell.Between(1, 1),
 		Long: "Connect an app to a branch of a git repository. The rack deploys the branch's\n" +
@@ -83,18 +84,24 @@ func (s CLI) connectCommand() *cobra.Command {
 			"it does not exist.\n\n" +
 			"REPOSITORY is any HTTPS or SSH URL, or OWNER/NAME on one of the hosts in\n" +
 			"`slipway git hosts`. For an SSH URL, the command prints a deploy key that you\n" +
-			"need to add to the repository. Commit statuses, checks and previews require a\n" +
-			"git host.\n\n" +
+			"need to add to the repository. For a private repository with an HTTPS URL, pass\n" +
+			"an access token with --token-stdin. Commit statuses, checks and previews require\n" +
+			"a git host.\n\n" +
 			"To change a setting later, run the command again with all the settings that you\n" +
-			"want to keep.",
+			"want to keep. The rack keeps the token until you pass a new one.",
 		Example: "  slipway git connect https://git.example.com/acme/shop.git -a shop\n" +
 			"  slipway git connect git@git.example.com:acme/shop.git -a shop\n" +
+			"  slipway git connect https://git.example.com/acme/shop.git -a shop --token-stdin < token\n" +
 			"  slipway git connect acme/all -a api -m services/api/slipway.yml --path services/api --path lib\n" +
 			"  slipway git connect acme/shop -a production --tag 'v*' --wait-for-checks",
 		Run: func(ctx context.Context, args []string) error {
 			rack, app, err := s.Open(ctx)
 			if err == nil {
 				err = s.CheckGuess(ctx, rack, app, ".")
+			}
+			token := ""
+			if err == nil && withToken {
+				token, err = s.ReadSecret(ctx, "Token: ")
 			}
 			if err == nil {
 				err = s.EnsureApp(ctx, rack, app)
@@ -105,7 +112,7 @@ func (s CLI) connectCommand() *cobra.Command {
 			var info api.GitInfo
 			set.Repository = args[0]
 			if err := s.Step("Connecting "+string(app), func() (string, error) {
-				info, err = rack.ConnectGit(ctx, app, set)
+				info, err = rack.ConnectGitWithToken(ctx, app, set, token)
 				return shell.OneLine(info.URL + ", " + info.Follows()), err
 			}); err != nil {
 				return err
@@ -117,6 +124,7 @@ func (s CLI) connectCommand() *cobra.Command {
 	f := c.Flags()
 	f.StringVar(&set.Host, "host", "", "git host to use, if the rack has several")
 	f.StringVar(&set.HostKey, "host-key", "", "the SSH server's fingerprint, as SHA256:... (default: the first one seen)")
+	f.BoolVar(&withToken, "token-stdin", false, "read TOKEN or USER:TOKEN for an HTTPS URL from standard input")
 	f.StringVar(&set.Branch, "branch", "", "branch to deploy (default: the repository's default branch)")
 	f.StringVar(&set.Tag, "tag", "", "deploy the highest tag that matches this pattern instead of a branch")
 	f.StringVar(&set.Dir, "dir", "", "the app's directory in the repository")
@@ -144,11 +152,14 @@ func (s CLI) sayConnected(g *api.GitInfo) {
 	}
 }
 
-// sayKeys prints the keys of a connection over SSH.
+// sayKeys prints the keys of a connection over SSH, or says that it has a token.
 func (s CLI) sayKeys(g *api.GitInfo) {
 	if g.Remote != nil && g.Remote.DeployKey != "" {
 		s.Say("Host key:   %s", g.Remote.HostKey)
 		s.Say("Deploy key: %s", g.Remote.DeployKey)
+	}
+	if g.Remote != nil && g.Remote.HasToken {
+		s.Say("The rack reads the repository with a stored token.")
 	}
 }
 

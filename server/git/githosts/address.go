@@ -29,6 +29,12 @@ var (
 	pathRule = regexp.MustCompile(`^/?[\w.~%][\w.~+@%=,/-]*$`)
 )
 
+// urlMax limits the length of a URL, in bytes.
+const urlMax = 1000
+
+var errLongURL = api.Errorf(api.CodeInvalid,
+	"the repository's URL is longer than %d bytes, the limit; use a shorter URL", urlMax)
+
 // IsURL reports whether a text is meant as a URL, and not as OWNER/NAME.
 func IsURL(text string) bool { return strings.Contains(text, ":") }
 
@@ -36,6 +42,9 @@ func IsURL(text string) bool { return strings.Contains(text, ":") }
 func ParseAddress(text string) (Address, error) {
 	invalid := api.Errorf(api.CodeInvalid, "the repository's URL is not valid; write it like "+
 		"https://git.example.com/acme/shop.git or git@git.example.com:acme/shop.git")
+	if len(text) > urlMax {
+		return Address{}, errLongURL
+	}
 	var a Address
 	if strings.Contains(text, "://") {
 		u, err := url.Parse(text)
@@ -47,8 +56,8 @@ func ParseAddress(text string) (Address, error) {
 				"the rack does not read repositories over %.20q; use an https://, http:// or SSH URL", u.Scheme)
 		}
 		if _, password := u.User.Password(); password || u.User != nil && u.Scheme != "ssh" {
-			return Address{}, api.Errorf(api.CodeInvalid, "the repository's URL must not contain a login; remove it, "+
-				"or use the SSH URL for a private repository, and the rack makes a deploy key")
+			return Address{}, api.Errorf(api.CodeInvalid, "the repository's URL must not contain a login; remove it; "+
+				"for a private repository, pass a token with --token-stdin, or use the SSH URL")
 		}
 		a = Address{u.Scheme, u.User.Username(), u.Host, u.EscapedPath()}
 	} else if parts := scpRule.FindStringSubmatch(text); parts != nil && !schemeRule.MatchString(text) {
@@ -58,6 +67,9 @@ func ParseAddress(text string) (Address, error) {
 	if a.SSH() {
 		a.user = cmp.Or(a.user, "git")
 	}
+	if len(a.String()) > urlMax { // escapes and the default user make it longer
+		return Address{}, errLongURL
+	}
 	if !a.valid() {
 		return Address{}, invalid
 	}
@@ -66,7 +78,7 @@ func ParseAddress(text string) (Address, error) {
 
 func (a Address) valid() bool {
 	host := hostRule.FindStringSubmatch(a.host)
-	if host == nil || len(a.String()) > 1000 {
+	if host == nil {
 		return false
 	}
 	_, err := strconv.ParseUint(cmp.Or(host[2], "0"), 10, 16)
@@ -89,8 +101,8 @@ func (a Address) String() string {
 
 func (a Address) hostname() string { return (&url.URL{Host: a.host}).Hostname() }
 
-// server returns the host and port to connect to.
-func (a Address) server() string {
+// Server returns the host and port to connect to.
+func (a Address) Server() string {
 	usual := map[string]string{"http": "80", "https": "443", "ssh": "22"}[a.scheme]
 	return net.JoinHostPort(a.hostname(), cmp.Or((&url.URL{Host: a.host}).Port(), usual))
 }

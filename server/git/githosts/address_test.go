@@ -35,6 +35,12 @@ func TestParseAddress(t *testing.T) {
 	}
 }
 
+func TestALongURLNamesTheLimit(t *testing.T) {
+	longest := "https://example.com/" + strings.Repeat("a", 980)
+	want(t, longest)(ParseAddress(longest))
+	refusedWith(t, "1000 bytes, the limit")(ParseAddress(longest + "a"))
+}
+
 func FuzzParseAddress(f *testing.F) {
 	for text := range addresses {
 		f.Add(text)

@@ -3,12 +3,9 @@ package githosts
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
-	"os"
-	"strings"
 	"syscall"
 	"time"
 
@@ -19,22 +16,49 @@ const (
 	connectMax = 10 * time.Second
 	// silenceMax is how long a server may send nothing. Git sends keepalives while it prepares a pack.
 	silenceMax = time.Minute
-	// historyMax is how long it may take to fetch the messages of commits.
-	historyMax = 2 * time.Minute
 )
 
 // Direct is a repository that the rack reads by its URL, without the API of a host. Git never connects to it: the rack
 // makes each connection, checks its address, and relays the data.
 type Direct struct {
 	Address
-	// Key is the private deploy key in PEM, and HostKey the fingerprint that the SSH server must have.
-	Key, HostKey string
+	// Secret is the private deploy key in PEM for SSH. For HTTP it is TOKEN, USER:TOKEN, or "" for no login.
+	Secret string
+	// HostKey is the key that the SSH server must have. The zero value accepts any.
+	HostKey HostKey
 	// Guard returns an error for an internal address. Internal exempts the repository's own host and port from it.
 	Guard    func(netip.Addr) error
 	Internal bool
+	// shown receives the key that the SSH server has shown; nil if nobody wants to know.
+	shown *HostKey
 }
 
-// Repository returns the repository. Only DefaultBranch, Head, HighestTag, FetchHistory and Fetch work on it.
+// Found is what one listing of a direct repository shows.
+type Found struct {
+	// Head has no commit if the branch does not exist, or no tag matches. Only a fetch finds its title and its author.
+	Head    Head
+	Branch  string
+	HostKey HostKey
+}
+
+// Find returns the highest tag that matches a pattern, or else the head of a branch, or else that of the default
+// branch. It logs in once. The host key is also set if the server refuses the deploy key.
+func (d Direct) Find(ctx context.Context, branch, tag string) (Found, error) {
+	found := Found{Branch: branch}
+	d.shown = &found.HostKey
+	var err error
+	switch r := d.Repository(); {
+	case tag != "":
+		found.Head, err = r.HighestTag(ctx, tag)
+	case branch == "":
+		found.Branch, found.Head.Commit, err = r.defaultBranch(ctx)
+	default:
+		found.Head, err = r.Head(ctx, branch)
+	}
+	return found, err
+}
+
+// Repository returns the repository. Only Head, HighestTag and Fetch work on it.
 func (d Direct) Repository() Repository {
 	h := &Host{GitHost: api.GitHost{URL: d.scheme + "://" + d.host}, direct: &d, http: d.client()}
 	h.http.Timeout = callMax
@@ -42,15 +66,14 @@ func (d Direct) Repository() Repository {
 }
 
 func (d Direct) client() *http.Client {
-	return &http.Client{CheckRedirect: checkRedirect, Transport: &http.Transport{
-		DialContext: d.dial, DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10,
-	}}
+	transport := &http.Transport{DialContext: d.dial, DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10}
+	return &http.Client{CheckRedirect: checkRedirect, Transport: tokenTransport{d, transport}}
 }
 
 // dial checks each address after the name was resolved, so a name that changes its address gains nothing.
 func (d Direct) dial(ctx context.Context, network, server string) (net.Conn, error) {
 	dialer := net.Dialer{Timeout: connectMax}
-	if !d.Internal || server != d.server() {
+	if !d.Internal || server != d.Server() {
 		dialer.Control = d.checkAddress
 	}
 	conn, err := dialer.DialContext(ctx, network, server)
@@ -101,44 +124,4 @@ func (g *git) runAt(ctx context.Context, url string, limit api.Bytes, options, n
 		return g.direct.relaySSH(ctx, *g, int64(limit), run)
 	}
 	return g.direct.relayHTTP(ctx, *g, int64(limit), run)
-}
-
-// FetchHistory returns a commit of a direct repository. If that asks to be skipped, its first parents follow. The
-// objects are kept below dir meanwhile.
-func (r Repository) FetchHistory(ctx context.Context, dir, commit string) ([]Head, error) {
-	ctx, cancel := context.WithTimeout(ctx, historyMax)
-	defer cancel()
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, err
-	}
-	all, err := r.fetchLog(ctx, dir, commit, 1)
-	if len(all) > 0 && all[0].Skip {
-		return r.fetchLog(ctx, dir, commit, pageSize)
-	}
-	return all, err
-}
-
-func (r Repository) fetchLog(ctx context.Context, dir, commit string, depth int) (all []Head, err error) {
-	work, err := os.MkdirTemp(dir, "log")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(work)
-	g, err := remote{Repository: r}.openGit(ctx, Fetch{Commit: commit, Work: work})
-	if err != nil {
-		return nil, err
-	}
-	if g.download(ctx, r.Name, []string{fmt.Sprint("--depth=", depth), "--filter=blob:none"}, commit) != nil {
-		if err := g.fetch(ctx, r.Name, commit); err != nil { // a server may refuse the filter
-			return nil, err
-		}
-	}
-	out, err := g.run(ctx, "log", "-z", "--first-parent", "--no-mailmap", fmt.Sprint("-", depth), "--format=%H%n%ae%n%B",
-		commit)
-	for entry := range strings.SplitSeq(out, "\x00") {
-		if parts := strings.SplitN(entry, "\n", 3); len(parts) == 3 {
-			all = append(all, (&anyCommit{ID: parts[0], Email: parts[1], Message: parts[2]}).head())
-		}
-	}
-	return all, err
 }

@@ -30,7 +30,7 @@ func checkRedirect(r *http.Request, via []*http.Request) error {
 	return nil
 }
 
-// locate checks that a URL is that of a public repository, and returns it as it is after redirects.
+// locate checks that a URL is that of a repository which the rack may read, and returns it as it is after redirects.
 func (d Direct) locate(ctx context.Context) (string, error) {
 	ask, err := http.NewRequestWithContext(ctx, http.MethodGet, d.String()+refsPath, nil)
 	if err != nil {
@@ -45,8 +45,7 @@ func (d Direct) locate(ctx context.Context) (string, error) {
 	base, found := strings.CutSuffix(answer.Request.URL.String(), refsPath)
 	switch status := answer.StatusCode; {
 	case status == http.StatusUnauthorized || status == http.StatusForbidden || status == http.StatusNotFound:
-		return "", api.Errorf(api.CodeNotFound, "the repository does not exist or is private (status %d); check the "+
-			"URL, or use the SSH URL for a private repository", status)
+		return "", d.refusal(answer)
 	case status != http.StatusOK:
 		return "", fmt.Errorf("the server answers with status %d", status)
 	case !found || !strings.HasPrefix(answer.Header.Get("Content-Type"), "application/x-git-upload-pack-advertisement"):
@@ -54,6 +53,20 @@ func (d Direct) locate(ctx context.Context) (string, error) {
 			"the server does not answer with git's smart HTTP protocol; use the repository's clone URL")
 	}
 	return base, nil
+}
+
+// refusal explains why a server does not show a repository.
+func (d Direct) refusal(answer *http.Response) error {
+	switch {
+	case d.Secret == "":
+		return api.Errorf(api.CodeNotFound, "the repository does not exist or is private (status %d); check the URL; "+
+			"for a private repository, pass a token with --token-stdin, or use the SSH URL", answer.StatusCode)
+	case !d.owns(answer.Request.URL):
+		return api.Errorf(api.CodeNotFound, "%s redirects to another server, which does not get the token and refuses "+
+			"the rack (status %d); connect the repository by its new URL", d.host, answer.StatusCode)
+	}
+	return api.Errorf(api.CodeNotFound, "the repository does not exist, or %s does not accept the token (status %d); "+
+		"check the URL, or connect again with a new token and --token-stdin", d.host, answer.StatusCode)
 }
 
 // relayHTTP runs git against a loopback port that forwards to the repository.
@@ -66,7 +79,8 @@ func (d Direct) relayHTTP(ctx context.Context, g git, limit int64, run relayedRu
 	if err != nil {
 		return "", err
 	}
-	relay := &httpRelay{client: d.client(), base: base, secret: rand.Text(), limit: limit, failed: make(chan error, 1)}
+	relay := &httpRelay{direct: d, client: d.client(), base: base, secret: rand.Text(), limit: limit,
+		failed: make(chan error, 1)}
 	server := &http.Server{Handler: relay, ReadHeaderTimeout: connectMax}
 	defer server.Close()
 	go server.Serve(l) // until its Close
@@ -81,6 +95,7 @@ func (d Direct) relayHTTP(ctx context.Context, g git, limit int64, run relayedRu
 
 // httpRelay forwards the two kinds of requests that a fetch makes.
 type httpRelay struct {
+	direct Direct
 	client *http.Client
 	base   string
 	secret string // keeps out other programs on this machine
@@ -121,6 +136,9 @@ func (h *httpRelay) forward(w http.ResponseWriter, r *http.Request) error {
 		return errors.Unwrap(err)
 	}
 	defer answer.Body.Close()
+	if answer.StatusCode == http.StatusUnauthorized { // a token can expire between two requests
+		return h.direct.refusal(answer)
+	}
 	if answer.StatusCode != http.StatusOK {
 		return fmt.Errorf("the server answers with status %d", answer.StatusCode)
 	}

@@ -11,6 +11,7 @@ import (
 	"net"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -20,11 +21,9 @@ import (
 	"slipway/api"
 )
 
-// hostKeyTypes has the algorithms for each type of host key, the preferred type first.
-var hostKeyTypes = [][]string{
-	{ssh.KeyAlgoED25519},
-	{ssh.KeyAlgoECDSA256, ssh.KeyAlgoECDSA384, ssh.KeyAlgoECDSA521},
-	{ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256},
+// hostKeyTypes has the types of host keys that the rack accepts, the preferred one first.
+var hostKeyTypes = []string{
+	ssh.KeyAlgoED25519, ssh.KeyAlgoECDSA256, ssh.KeyAlgoECDSA384, ssh.KeyAlgoECDSA521, ssh.KeyAlgoRSA,
 }
 
 var fingerprintRule = regexp.MustCompile(`^SHA256:[A-Za-z0-9+/]{43}$`)
@@ -53,56 +52,67 @@ func NewDeployKey(comment string) (private, public string, err error) {
 	return string(pem.EncodeToMemory(block)), public, nil
 }
 
-// Probe checks that the repository's server answers, and returns the fingerprint of its host key if it has one. An SSH
-// server need not accept the deploy key yet.
-func (d Direct) Probe(ctx context.Context) (hostKey string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, callMax)
-	defer cancel()
-	if !d.SSH() {
-		_, err := d.locate(ctx)
-		return "", err
+// HostKey identifies the key of an SSH server. Type is "" if only the fingerprint is known.
+type HostKey struct{ Fingerprint, Type string }
+
+// logIn opens a connection that lasts until ctx ends. It prefers the type of the pinned host key, so a server that
+// gains a key of another type does not look changed. Only if that type is unknown may it need more than one handshake.
+func (d Direct) logIn(ctx context.Context) (*ssh.Client, error) {
+	types := hostKeyTypes
+	if d.HostKey.Type != "" {
+		types = slices.Concat([]string{d.HostKey.Type}, types)
 	}
-	_, hostKey, err = d.logIn(ctx)
-	if api.ReasonOf(err) == api.ReasonDeployKey {
-		return hostKey, nil
+	client, shown, err := d.handshake(ctx, types)
+	first := shown
+	for errors.Is(err, errOtherHostKey) {
+		types = types[max(slices.Index(types, shown.Type), 0)+1:] // the server has none of the earlier types
+		if d.HostKey.Type != "" || len(types) == 0 {
+			return nil, d.changedHostKey(first)
+		}
+		client, shown, err = d.handshake(ctx, types)
+		if _, lacks := errors.AsType[*ssh.AlgorithmNegotiationError](err); lacks {
+			return nil, d.changedHostKey(first)
+		}
 	}
-	return hostKey, err
+	if d.shown != nil {
+		*d.shown = shown
+	}
+	return client, err
 }
 
-// logIn opens a connection that lasts until ctx ends. It asks for each type of host key in turn, so a server that gains
-// a key of another type does not look changed.
-func (d Direct) logIn(ctx context.Context) (client *ssh.Client, hostKey string, err error) {
-	other := ""
-	for _, algorithms := range hostKeyTypes {
-		client, hostKey, err = d.handshake(ctx, algorithms)
-		if _, lacks := errors.AsType[*ssh.AlgorithmNegotiationError](err); !lacks && !errors.Is(err, errOtherHostKey) {
-			return client, hostKey, err
+func (d Direct) changedHostKey(shown HostKey) error {
+	return api.Errorf(api.CodeConflict, "the SSH host key of %s has changed: it is %s, and the rack expects %s; "+
+		"if the server's operator confirms the new key, connect again with --host-key %[2]s", d.host, shown.Fingerprint,
+		d.HostKey.Fingerprint).Because(api.ReasonHostKey)
+}
+
+// algorithmsFor returns the signature algorithms for some types of host keys.
+func algorithmsFor(types []string) (algorithms []string) {
+	for _, name := range types {
+		if name == ssh.KeyAlgoRSA { // as an algorithm, this name means SHA-1
+			algorithms = append(algorithms, ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256)
+		} else {
+			algorithms = append(algorithms, name)
 		}
-		other = cmp.Or(other, hostKey)
 	}
-	if other == "" {
-		return nil, "", err
-	}
-	return nil, "", api.Errorf(api.CodeConflict, "the SSH host key of %s has changed: it is %s, and the rack expects %s; "+
-		"if the server's operator confirms the new key, connect again with --host-key %[2]s", d.host, other,
-		d.HostKey).Because(api.ReasonHostKey)
+	return algorithms
 }
 
 var errOtherHostKey = errors.New("the host key is not the pinned one")
 
-func (d Direct) handshake(ctx context.Context, algorithms []string) (_ *ssh.Client, hostKey string, err error) {
-	signer, err := ssh.ParsePrivateKey([]byte(d.Key))
+func (d Direct) handshake(ctx context.Context, types []string) (_ *ssh.Client, hostKey HostKey, err error) {
+	signer, err := ssh.ParsePrivateKey([]byte(d.Secret))
 	if err != nil {
-		return nil, "", fmt.Errorf("read the deploy key: %w", err)
+		return nil, hostKey, fmt.Errorf("read the deploy key: %w", err)
 	}
-	conn, err := d.dial(ctx, "tcp", d.server())
+	conn, err := d.dial(ctx, "tcp", d.Server())
 	if err != nil {
-		return nil, "", err
+		return nil, hostKey, err
 	}
 	context.AfterFunc(ctx, func() { conn.Close() })
-	shown, offered := make(chan string, 1), false
-	c, channels, requests, err := ssh.NewClientConn(conn, d.server(), &ssh.ClientConfig{
-		User: d.user, HostKeyAlgorithms: algorithms, HostKeyCallback: d.checkHostKey(shown),
+	shown, offered := make(chan HostKey, 1), false
+	c, channels, requests, err := ssh.NewClientConn(conn, d.Server(), &ssh.ClientConfig{
+		User: d.user, HostKeyAlgorithms: algorithmsFor(types), HostKeyCallback: d.checkHostKey(shown),
 		Auth: []ssh.AuthMethod{ssh.PublicKeysCallback(func() ([]ssh.Signer, error) {
 			offered = true
 			return []ssh.Signer{signer}, nil
@@ -116,20 +126,21 @@ func (d Direct) handshake(ctx context.Context, algorithms []string) (_ *ssh.Clie
 		return ssh.NewClient(c, channels, requests), hostKey, nil
 	case offered && !broken && !errors.Is(err, io.EOF):
 		return nil, hostKey, api.Errorf(api.CodeConflict, "%s does not accept the app's deploy key; add the key to the "+
-			"repository, with read access", d.host).Because(api.ReasonDeployKey)
+			"repository, with read access; if the server accepts no Ed25519 keys, use the HTTPS URL with a token",
+			d.host).Because(api.ReasonDeployKey)
 	}
 	return nil, hostKey, fmt.Errorf("connect to %s over SSH: %w", d.host, cmp.Or(ctx.Err(), err))
 }
 
-// checkHostKey accepts the pinned key, or any key if none is pinned yet. It sends the first fingerprint to shown.
-func (d Direct) checkHostKey(shown chan<- string) ssh.HostKeyCallback {
+// checkHostKey accepts the pinned key, or any key if none is pinned yet. It sends the first key to shown.
+func (d Direct) checkHostKey(shown chan<- HostKey) ssh.HostKeyCallback {
 	return func(_ string, _ net.Addr, key ssh.PublicKey) error {
 		fingerprint := ssh.FingerprintSHA256(key)
 		select {
-		case shown <- fingerprint:
+		case shown <- HostKey{fingerprint, key.Type()}:
 		default:
 		}
-		if d.HostKey != "" && fingerprint != d.HostKey {
+		if d.HostKey.Fingerprint != "" && fingerprint != d.HostKey.Fingerprint {
 			return errOtherHostKey
 		}
 		return nil
@@ -141,7 +152,7 @@ func (d Direct) checkHostKey(shown chan<- string) ssh.HostKeyCallback {
 func (d Direct) relaySSH(ctx context.Context, g git, limit int64, run relayedRun) (string, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	client, _, err := d.logIn(ctx)
+	client, err := d.logIn(ctx)
 	if err != nil {
 		return "", err
 	}

@@ -23,11 +23,24 @@ import (
 func directTo(t *testing.T, s *gitserver.Server, url string) Direct {
 	address, err := ParseAddress(url)
 	must(t, err)
-	private, public, err := NewDeployKey("test")
-	must(t, err)
-	s.Allow(public)
-	return Direct{Address: address, Key: private, Internal: true,
-		Guard: func(netip.Addr) error { return errors.New("it is internal") }}
+	d := Direct{Address: address, Internal: true, Guard: func(netip.Addr) error { return errors.New("it is internal") }}
+	if address.SSH() {
+		private, public, err := NewDeployKey("test")
+		must(t, err)
+		s.Allow(public)
+		d.Secret = private
+	}
+	return d
+}
+
+// readHistory returns what a fetch reads of a commit.
+func readHistory(t *testing.T, d Direct, commit string) (history []Head, err error) {
+	_, err = d.Repository().Fetch(t.Context(), Fetch{Commit: commit, Work: t.TempDir(), Into: t.TempDir(), History: true,
+		Read: func(read []Head) error {
+			history = read
+			return nil
+		}})
+	return history, err
 }
 
 func fetchFile(t *testing.T, d Direct, commit, name string) (string, error) {
@@ -66,18 +79,19 @@ func TestDirectRepositories(t *testing.T) {
 	for name, base := range map[string]string{"HTTP": s.HTTP, "SSH": s.SSH, "old SSH": s.SSH} {
 		t.Run(name, func(t *testing.T) {
 			s.OldProtocol.Store(name == "old SSH")
-			refusedWith(t, "check the URL")(directTo(t, s, base+"/none").Repository().DefaultBranch(t.Context()))
+			refusedWith(t, "check the URL")(directTo(t, s, base+"/none").Find(t.Context(), "", ""))
 			d, ctx := directTo(t, s, base+"/shop"), t.Context()
 			r := d.Repository()
-			want(t, "trunk")(r.DefaultBranch(ctx))
+			found, err := d.Find(ctx, "", "")
+			want(t, "trunk "+head)(found.Branch+" "+found.Head.Commit, err)
 			want(t, fmt.Sprint(Head{Commit: head}))(r.Head(ctx, "trunk"))
 			want(t, fmt.Sprint(Head{}))(r.Head(ctx, "--help"))
 			want(t, fmt.Sprint(Head{Commit: first, Tag: "v1.10"}))(r.HighestTag(ctx, "v*"))
 			const ann = "ann@example.com"
 			history := []Head{{head, "Docs", ann, "", true}, {second, "Add lib", ann, "", false},
 				{first, "First", ann, "", false}}
-			want(t, fmt.Sprint(history))(r.FetchHistory(ctx, t.TempDir(), head))
-			want(t, fmt.Sprint(history[2:]))(r.FetchHistory(ctx, t.TempDir(), first))
+			want(t, fmt.Sprint(history))(readHistory(t, d, head))
+			want(t, fmt.Sprint(history[2:]))(readHistory(t, d, first))
 			want(t, "one")(fetchFile(t, d, first, "file"))
 			want(t, "library")(fetchFile(t, d, head, "lib/file"))
 			refusedWith(t, "no branch or tag")(fetchFile(t, d, sha, "file"))
@@ -90,20 +104,29 @@ func TestDirectKeys(t *testing.T) {
 	commit := s.Commit("shop", "First", "file", "one")
 	d, pinned := directTo(t, s, s.SSH+"/shop"), s.NewHostKey()
 	s.Allow("")
-	want(t, pinned)(d.Probe(t.Context()))
+	found, err := d.Find(t.Context(), "", "")
+	refusedWith(t, "does not accept the app's deploy key")(found, err)
+	want(t, pinned+" 1")(fmt.Sprint(found.HostKey.Fingerprint, " ", s.Connections.Load()), nil)
 	refusedWith(t, "does not accept the app's deploy key")(fetchFile(t, d, commit, "file"))
 
 	d = directTo(t, s, s.SSH+"/shop")
-	d.HostKey = pinned
+	d.HostKey = HostKey{Fingerprint: pinned}
 	want(t, "one")(fetchFile(t, d, commit, "file"))
 	changed := s.NewHostKey()
 	refusedWith(t, "--host-key "+changed)(fetchFile(t, d, commit, "file"))
-	refusedWith(t, "--host-key "+changed)(d.Probe(t.Context()))
+	d.HostKey = found.HostKey // with its type, one handshake is enough
+	before := s.Connections.Load()
+	refusedWith(t, "--host-key "+changed)(d.Find(t.Context(), "", ""))
+	want(t, "1")(s.Connections.Load()-before, nil)
 
 	other, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	must(t, err)
-	d.HostKey = s.AddHostKey(other) // not of the preferred type
+	d.HostKey = HostKey{Fingerprint: s.AddHostKey(other)} // not of the preferred type
+	found, err = d.Find(t.Context(), "", "")
+	must(t, err)
+	d.HostKey, before = found.HostKey, s.Connections.Load()
 	want(t, "one")(fetchFile(t, d, commit, "file"))
+	want(t, "1")(s.Connections.Load()-before, nil)
 }
 
 func TestDirectConnectionsAreGuarded(t *testing.T) {
@@ -113,7 +136,7 @@ func TestDirectConnectionsAreGuarded(t *testing.T) {
 	for _, url := range []string{inside.HTTP, inside.SSH, strings.Replace(inside.HTTP, "127.0.0.1", "localhost", 1)} {
 		d := directTo(t, inside, url+"/lib")
 		d.Internal = false
-		refused(d.Probe(t.Context()))
+		refused(d.Find(t.Context(), "", ""))
 		refused(fetchFile(t, d, lib, "file"))
 	}
 	s.Mux.Handle("/moved/", http.RedirectHandler(inside.HTTP+"/lib"+refsPath, http.StatusMovedPermanently))
@@ -170,6 +193,17 @@ func TestDirectLFS(t *testing.T) {
 	refusedWith(t, "it is internal")(fetchFile(t, d, commit, "file"))
 	d.Guard = func(netip.Addr) error { return nil }
 	want(t, "large")(fetchFile(t, d, commit, "file"))
+}
+
+func TestASubmoduleThatIsNeverUpdatedIsLeftEmpty(t *testing.T) {
+	s := gitserver.Start(t)
+	s.Commit("shop", "First", "file", "one")
+	d := directTo(t, s, s.HTTP+"/shop")
+	refusedWith(t, "does not exist")(fetchFile(t, d, withModule(s, "../gone", sha), "file"))
+	f := Fetch{Commit: withModule(s, "../gone\nupdate = none", sha), Work: t.TempDir(), Into: t.TempDir()}
+	_, err := d.Repository().Fetch(t.Context(), f)
+	must(t, err)
+	want(t, "[]")(os.ReadDir(filepath.Join(f.Into, "lib")))
 }
 
 func TestManyTagsNeedNoAPICall(t *testing.T) {

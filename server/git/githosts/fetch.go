@@ -38,6 +38,10 @@ type Fetch struct {
 	Work, Into string
 	// Private reports whether the token may be used for a submodule with a name; nil allows none.
 	Private func(repository string) bool
+	// Read is called as soon as the commit has arrived, before any file is written; nil is not. It gets the commit, and
+	// with History also its first parents if it asks to be skipped. An error ends the fetch.
+	Read    func(history []Head) error
+	History bool
 }
 
 // Fetched describes a commit.
@@ -73,12 +77,12 @@ func (r Repository) Fetch(ctx context.Context, f Fetch) (got Fetched, err error)
 	if err != nil {
 		return got, err
 	}
-	// After a force push, the host may not have the older commit any more.
-	compare := commitRule.MatchString(f.Since) && len(f.Paths) > 0 && g.fetch(ctx, from.url(), f.Commit, f.Since) == nil
-	if compare {
+	compare, err := g.fetchToCompare(ctx, from.url(), f)
+	if err == nil && f.Read != nil {
+		err = g.read(ctx, from.url(), f)
+	}
+	if err == nil && compare {
 		got.Unchanged, err = g.unchanged(ctx, f)
-	} else {
-		err = g.fetch(ctx, from.url(), f.Commit)
 	}
 	if err != nil || got.Unchanged {
 		return got, err
@@ -93,6 +97,53 @@ func (r Repository) Fetch(ctx context.Context, f Fetch) (got Fetched, err error)
 		got.Emails = append(got.Emails, line(email))
 	}
 	return got, writeTree(ctx, g, &from, f, time.Unix(seconds, 0))
+}
+
+// fetchToCompare fetches a commit, and reports whether it has also got the one to compare it with. After a force push,
+// the server may not have that one any more.
+func (g *git) fetchToCompare(ctx context.Context, from string, f Fetch) (bool, error) {
+	if commitRule.MatchString(f.Since) && len(f.Paths) > 0 {
+		err := g.fetch(ctx, from, f.Commit, f.Since)
+		if err == nil || g.direct != nil && api.CodeOf(err) != api.CodeInvalid { // a refusal is not tried again at once
+			return err == nil, err
+		}
+	}
+	return false, g.fetch(ctx, from, f.Commit)
+}
+
+// read passes the message of a commit that was fetched to f.Read.
+func (g *git) read(ctx context.Context, from string, f Fetch) error {
+	history, err := g.log(ctx, f.Commit, 1)
+	if err != nil {
+		return err
+	}
+	if !f.History || !history[0].Skip {
+		return f.Read(history)
+	}
+	if _, err := os.Stat(filepath.Join(g.dir, "shallow")); err == nil { // or the whole history is here already
+		if err := g.download(ctx, from, []string{fmt.Sprint("--depth=", pageSize)}, f.Commit); err != nil {
+			return err
+		}
+	}
+	if history, err = g.log(ctx, f.Commit, pageSize); err != nil {
+		return err
+	}
+	return f.Read(history)
+}
+
+// log returns a commit and its first parents, up to a number of commits in all.
+func (g *git) log(ctx context.Context, commit string, count int) (all []Head, err error) {
+	out, err := g.run(ctx, "log", "-z", "--first-parent", "--no-mailmap", fmt.Sprint("-", count), "--format=%H%n%ae%n%B",
+		commit)
+	for entry := range strings.SplitSeq(out, "\x00") {
+		if parts := strings.SplitN(entry, "\n", 3); len(parts) == 3 && commitRule.MatchString(parts[0]) {
+			all = append(all, (&anyCommit{ID: parts[0], Email: parts[1], Message: parts[2]}).head())
+		}
+	}
+	if err == nil && len(all) == 0 {
+		err = api.Errorf(api.CodeInvalid, "%.10s is not a commit; let the branch or the tag point to one", commit)
+	}
+	return all, err
 }
 
 // remote is a repository with the token that opens it; "" for none.
@@ -209,7 +260,11 @@ func (g *git) run(ctx context.Context, args ...string) (string, error) {
 	case len(out) == outputMax:
 		return "", errTooMuch
 	case err != nil:
-		return "", fmt.Errorf("git %s: %s (%w)", args[0], line(string(said)), err)
+		text := string(said)
+		if g.direct != nil {
+			text = g.direct.redact(text)
+		}
+		return "", fmt.Errorf("git %s: %s (%w)", args[0], line(text), err)
 	}
 	return string(out), nil
 }

@@ -137,6 +137,11 @@ func statusOf(err error) int {
 // Missing reports whether a host has answered that something does not exist, or is hidden from the rack.
 func Missing(err error) bool { return statusOf(err) == http.StatusNotFound }
 
+// Refused reports whether a host has answered that the rack may not have something, or that it does not exist.
+func Refused(err error) bool {
+	return statusOf(err) >= http.StatusBadRequest && statusOf(err) < http.StatusInternalServerError
+}
+
 // send makes a call such as "GET /user". body and into are JSON, and may be nil.
 func (h *Host) send(ctx context.Context, token, call string, body, into any) error {
 	h.mu.Lock()

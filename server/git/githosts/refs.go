@@ -49,19 +49,19 @@ func commitsIn(out, prefix string) map[string]string {
 	return commits
 }
 
-// DefaultBranch asks git for the branch that HEAD points to.
-func (r Repository) DefaultBranch(ctx context.Context) (string, error) {
+// defaultBranch asks git for the branch that HEAD points to, and for its commit.
+func (r Repository) defaultBranch(ctx context.Context) (branch, commit string, err error) {
 	out, err := r.listRefs(ctx, "--symref", "HEAD")
 	if err != nil {
-		return "", err
+		return "", "", err
 	}
 	target, _, _ := strings.Cut(out, "\tHEAD\n")
 	branch, ok := strings.CutPrefix(target, "ref: refs/heads/")
 	if !ok || CheckBranch(branch) != nil {
-		return "", api.Errorf(api.CodeNotFound,
+		return "", "", api.Errorf(api.CodeNotFound,
 			"the repository has no default branch; push a commit, or name a branch with --branch").Because(api.ReasonNoBranch)
 	}
-	return branch, nil
+	return branch, commitsIn(out, "")["HEAD"], nil
 }
 
 // HighestTag returns the tag with the highest version that a pattern matches; the zero value if it matches none. It has

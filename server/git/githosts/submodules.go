@@ -15,10 +15,14 @@ const modulesMax = 50
 
 // fetchModule writes the files of a submodule of a commit.
 func (t *tree) fetchModule(ctx context.Context, g *git, above remote, commit string, b blob) (err error) {
+	address, update := g.moduleSettings(ctx, commit, b.path)
+	if update == "none" { // git leaves an empty directory too
+		return t.root.MkdirAll(b.name, 0o755)
+	}
 	if t.modules++; t.modules > modulesMax {
 		return api.Errorf(api.CodeInvalid, "the commit has more than %d submodules, the limit", modulesMax)
 	}
-	from, err := t.moduleRemote(ctx, above, g.moduleURL(ctx, commit, b.path))
+	from, err := t.moduleRemote(ctx, above, address)
 	if err != nil {
 		return err
 	}
@@ -59,8 +63,8 @@ func (t *tree) moduleRemote(ctx context.Context, above remote, address string) (
 	return from, nil
 }
 
-// module returns a submodule of a direct repository. Another server gets neither the deploy key nor the exemption from
-// the guard.
+// module returns a submodule of a direct repository. Another server gets no deploy key, no token, and no exemption
+// from the guard.
 func (d Direct) module(address string) (Direct, error) {
 	if strings.HasPrefix(address, "../") || strings.HasPrefix(address, "./") {
 		beside := d.Address
@@ -71,7 +75,7 @@ func (d Direct) module(address string) (Direct, error) {
 	switch {
 	case err != nil:
 		return Direct{}, err
-	case at.scheme == d.scheme && at.user == d.user && at.server() == d.server():
+	case at.scheme == d.scheme && at.user == d.user && at.Server() == d.Server():
 		d.Address = at
 	case !at.SSH():
 		d = Direct{Address: at, Guard: d.Guard}
@@ -100,8 +104,8 @@ func (r remote) unfetched(ctx context.Context, commit string, err error) error {
 		err)
 }
 
-// moduleURL returns the address that .gitmodules has for a path; "" for none.
-func (g *git) moduleURL(ctx context.Context, commit, at string) string {
+// moduleSettings returns the address and the update mode that .gitmodules has for a path; "" for none.
+func (g *git) moduleSettings(ctx context.Context, commit, at string) (address, update string) {
 	out, _ := g.run(ctx, "config", "--no-includes", "--blob", commit+":.gitmodules", "--null", "--list") // it may lack one
 	values, section := map[string]string{}, ""
 	for entry := range strings.SplitSeq(out, "\x00") {
@@ -111,7 +115,7 @@ func (g *git) moduleURL(ctx context.Context, commit, at string) string {
 			section = name
 		}
 	}
-	return values[section+".url"]
+	return values[section+".url"], values[section+".update"]
 }
 
 // moduleName returns the repository that the address of a submodule means: one beside this, or one at the same host,
