@@ -33,3 +33,16 @@ func TestAMachineThatIsServerAndNodeIsOneLoss(t *testing.T) {
 	r.apply(state.SetNodeStatus{Node: "n1", Status: api.NodeDown})
 	r.want("node/n1 away", "server/s3 away < node/n1")
 }
+
+func TestAMailChannelNamesRefusedRecipients(t *testing.T) {
+	r := running(t)
+	key := api.ChannelKey{Name: "mail"}
+	r.apply(state.PutChannel{Channel: state.Channel{
+		Channel: api.Channel{ChannelKey: key, Kind: api.ChannelMail}, Sealed: []byte("sealed")}})
+	c, _ := r.State.View().Channel(key)
+	r.apply(state.NoteDelivery{Channel: key, Version: c.Version, Problem: "refused left@example.com"})
+	r.do("run 2m")
+	r.says(r.want("channel/mail failed")[0], "do not reach all recipients", "left@example.com", "again without it")
+	r.apply(state.TellChannel{Channel: key, Turn: c.Turn, Messages: []api.Message{{ID: "m1"}}})
+	r.says(r.want("channel/mail failed")[0], "cannot be delivered", "left@example.com", "keeps retrying")
+}
