@@ -14,6 +14,7 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/e2e/gitserver"
+	"slipway/e2e/issuer"
 	"slipway/e2e/need"
 	"slipway/runtime"
 	"slipway/runtime/fake"
@@ -616,5 +617,35 @@ func TestADeployerCannotApproveCommitsOfTheirOwnURL(t *testing.T) {
 		third := s.Commit("own", "Third", "slipway.yml", edition(3))
 		r.must(dev.Approve(r.ctx, production, held(third)))
 		r.runBecomes(production, third, api.RunLive)
+	})
+}
+
+// TestWhoStartsACIJobCannotApproveItsGitDeployment: the job has a name of its own, and the commit claims another.
+func TestWhoStartsACIJobCannotApproveItsGitDeployment(t *testing.T) {
+	need.Time(t)
+	withRealGit(t, func(r *rack, s *gitserver.Server) {
+		ci, dev := issuer.Start(t), r.person("dev", api.RoleDeployer)
+		r.must(r.CreateApp(r.ctx, production))
+		r.must(r.PutLoginRule(r.ctx, api.LoginRule{Name: "ci", Role: api.RoleDeployer, Apps: []api.AppName{production},
+			Jobs: &api.JobRule{Host: api.JobGitHub, Issuer: ci.Issuer(), RepositoryID: "74",
+				Refs: []string{"refs/heads/main"}}}))
+		first := s.Commit("shop", "First", "slipway.yml", edition(1))
+		r.must(r.ConnectGit(r.ctx, production, api.GitSettings{Repository: s.HTTP + "/shop"}))
+		r.runBecomes(production, first, api.RunLive)
+		r.must(nil, r.SetPipeline(r.ctx, production, api.Pipeline{Approval: true}))
+		s.Git("shop", "", "checkout", "-b", "own")
+		own := s.Commit("shop", "Second", "slipway.yml", edition(2))
+
+		settings, err := r.Logins(r.ctx)
+		r.must(nil, err)
+		nobody := r.withSecret("")
+		defer nobody.Close()
+		login, err := nobody.LogInJob(r.ctx, ci.Sign(ci.GitHub(settings.Audience), issuer.Claims{"actor": "dev"}))
+		r.must(nil, err)
+		job := r.withSecret(login.Secret)
+		defer job.Close()
+		r.must(job.DeployBranch(r.ctx, production, "own"))
+		r.runBecomes(production, own, api.RunHeld)
+		r.fails(api.CodeDenied, "has a part in")(dev.Approve(r.ctx, production, r.proposal(api.ProposalWaiting).ID))
 	})
 }
