@@ -42,6 +42,8 @@ type Certificate struct {
 	Version uint64            // set by Apply when the chain changes
 	// Ordered is when the rack last ordered one while the name was NewToCA.
 	Ordered time.Time `json:",omitzero" since:"12"`
+	// Failed is when Next was set, by the same clock.
+	Failed time.Time `json:",omitzero" since:"15"`
 }
 
 // Info returns the certificate without its key, for callers.
@@ -58,6 +60,18 @@ func (r *Certificate) Due() time.Time {
 		return r.Next
 	}
 	return r.Renew
+}
+
+// ClockSkew is how far a stored time may be in the future before it counts as coming from a clock that was wrong.
+const ClockSkew = time.Minute
+
+// DueAt is Due, except that it ignores the wait after a failure that has not happened yet by the present clock. That
+// wait was computed by a clock that was ahead.
+func (r *Certificate) DueAt(now time.Time) time.Time {
+	if r.Failed.Sub(now) > ClockSkew {
+		return r.Renew
+	}
+	return r.Due()
 }
 
 // CertificateOrder is an open order at a CA. Any leader can continue it.
@@ -253,6 +267,9 @@ func (cmd FailCertificate) apply(c *change) *api.Error {
 			c.event("certificate.failed", "", r.ID, cmd.Problem)
 		}
 		r.Problem, r.Next = cutMessage(cmd.Problem), cmd.Next
+		if c.Format() >= FormatV06 && !cmd.Next.IsZero() {
+			r.Failed = c.at
+		}
 		if cmd.Asked {
 			r.Failures++
 		}

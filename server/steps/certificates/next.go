@@ -93,8 +93,8 @@ func (p *Plan) check(v *state.View, r *state.Certificate, now time.Time) (due bo
 		if r.Problem != WildcardProblem {
 			p.Commands = append(p.Commands, state.FailCertificate{Host: r.ID, Problem: WildcardProblem})
 		}
-	case now.Before(r.Due()):
-		p.Wake = steps.Sooner(p.Wake, r.Due())
+	case now.Before(r.DueAt(now)):
+		p.Wake = steps.Sooner(p.Wake, r.DueAt(now))
 		if valid(r, now) {
 			p.Valid = append(p.Valid, r.ID)
 		}

@@ -179,3 +179,20 @@ func TestWildcards(t *testing.T) {
 		}
 	}
 }
+
+// TestAFailureByAWrongClockDelaysNothing: an order fails while the clock is a year ahead, and the clock is then corrected.
+func TestAFailureByAWrongClockDelaysNothing(t *testing.T) {
+	const host = "www.example.com"
+	r := newRack(t, "localhost")
+	r.setCA()
+	r.deploy("shop", true, host)
+	ahead := start.AddDate(1, 0, 0)
+	r.MustAt(ahead, state.FailCertificate{Host: host, Problem: "refused", Asked: true, Next: ahead.Add(time.Hour)})
+	for now, due := range map[time.Time]bool{
+		start: true, ahead.Add(-time.Second): false, ahead.Add(time.Minute): false, ahead.Add(time.Hour): true,
+	} {
+		if got := slices.Contains(Next(r.View(), now).Request, host); got != due {
+			t.Errorf("at %s, the certificate is requested: %t", now, got)
+		}
+	}
+}

@@ -34,6 +34,9 @@ func paceOf(v *state.View, now time.Time) (p pace) {
 	var recent, below []time.Time
 	for r := range v.Certificates() {
 		age := now.Sub(r.Ordered)
+		if age < -week { // the clock was far ahead, and the order would hold up all others until then
+			continue
+		}
 		if age < burstTime {
 			recent = append(recent, r.Ordered)
 		}
