@@ -21,6 +21,7 @@ const (
 	TroubleBackup      TroubleKind = "backup"  // its object is the resource
 	TroubleArchive     TroubleKind = "archive" // its object is the resource
 	TroubleCertificate TroubleKind = "certificate"
+	TroubleDomain      TroubleKind = "domain"     // its object is the service
 	TroubleBuild       TroubleKind = "build"      // its object is the app
 	TroubleGit         TroubleKind = "git"        // its object is the app
 	TroubleDeployment  TroubleKind = "deployment" // its object is the app
@@ -45,7 +46,7 @@ func TroubleKinds() []TroubleKind {
 		TroubleVolume, TroubleBackup, TroubleArchive, TroubleCertificate, TroubleBuild, TroubleDeployment, TroubleTimer,
 		TroubleDrain, TroubleAWS, TroublePool, TroubleUpgrade, TroubleAlert, TroubleChannel, TroubleGit, TroubleJob,
 		TroubleOperation, TroubleVariable, TroubleFiles, TroublePort, TroubleConnections, TroubleLogin,
-		TroubleRequests,
+		TroubleRequests, TroubleDomain,
 	}
 }
 

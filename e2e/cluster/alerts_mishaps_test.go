@@ -31,6 +31,7 @@ func mishaps() []story {
 		}},
 		{"visitors", 1, nil, []mishap{
 			{api.TroubleAlert, (*watched).failingRequests},
+			{api.TroubleDomain, (*watched).movedAddress},
 			{api.TroubleRequests, func(*watched) func() { return func() {} }}, // the same errors cause both
 		}},
 		{"outside", 1, (*watched).withCAAndProvider, []mishap{
@@ -361,6 +362,15 @@ func (r *watched) wrongPort() func() {
 	r.Must("deploy", r.Source("misled", "services:\n  web:\n    build: .\n    port: 8001\n    environment: [PORT=8000]\n"+
 		"    health: {disable: true}\n    scale: {count: 1, cpu: 20, memory: 32}\n"), "-a", "misled")
 	return func() { r.app("misled", "") }
+}
+
+func (r *watched) movedAddress() func() {
+	host := "former." + rig.Domain
+	r.app("former", "")
+	r.app("heir", "")
+	r.Must("domains", "move", host, "heir")
+	r.Must("domains", "add", host, "-a", "heir")
+	return func() { r.Must("domains", "move", host, "former") }
 }
 
 // gatedVariable is one that the rack does not deploy by itself.

@@ -323,6 +323,9 @@ var Mutants = []Mutant{
 	{"a token follows the name of its app", "raftstore/state/app_life.go",
 		"return l.App == a.Name && l.Created.Equal(a.Created)", "return l.App == a.Name",
 		Finder{"./raftstore/state", "TestTokensFollowApps"}},
+	{"another team moves a deleted app's host name", "server/control/domains.go",
+		"return !v.Reaches(t, deleted) }", "return !v.Reaches(t, deleted) && !deleted.Deleting }",
+		Finder{"./e2e/bubble", "TestHostNameAtEveryEntrance"}},
 
 	// Approvals.
 	{"who chose a repository can approve its commits", "server/control/proposals_names.go",

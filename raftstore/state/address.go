@@ -58,6 +58,14 @@ func LongLabels(key api.ServiceKey) string { return string(key.Service) + "." + 
 
 // ServiceLabel returns APP--SERVICE if a routed service answers at that label below the rack's domain, or else "".
 func (v *View) ServiceLabel(key api.ServiceKey, main api.ServiceName) string {
+	if label := v.labelFor(key, main); label != "" && v.ServesHost(key.App, label+"."+v.rack.Domain) {
+		return label
+	}
+	return ""
+}
+
+// labelFor returns APP--SERVICE if a routed service is meant to have that label, or else "".
+func (v *View) labelFor(key api.ServiceKey, main api.ServiceName) string {
 	a, ok := v.App(key.App)
 	if !ok || !a.ShortAddresses || isMainWeb(key, main) {
 		return ""
@@ -69,7 +77,7 @@ func (v *View) ServiceLabel(key api.ServiceKey, main api.ServiceName) string {
 	case strings.Contains(string(key.App), labelSeparator): // the label would be read as another app's
 	case strings.HasPrefix(string(key.Service), string(api.ResourceName("").Service())):
 		// Links, clones and renames recognize a bucket in variables by the form resource-NAME.APP.
-	case v.ServesHost(key.App, label+"."+v.rack.Domain):
+	default:
 		return label
 	}
 	return ""
@@ -80,13 +88,23 @@ func (v *View) AddressOf(host string) (*api.App, bool) {
 	for _, domain := range v.rack.Domains() {
 		if below, ok := strings.CutSuffix(host, "."+domain); ok && domain != "" {
 			a, ok := v.App(api.AppName(below[strings.LastIndexByte(below, '.')+1:]))
-			if !ok && !strings.Contains(below, ".") {
+			if !ok && !strings.Contains(below, ".") && !v.keepsLabel(below) {
 				a, ok = v.labelOwner(below)
+			}
+			if !ok && v.belowLongerDomain(host, domain) {
+				continue
 			}
 			return a, ok && !a.Deleting
 		}
 	}
 	return nil, false
+}
+
+// belowLongerDomain reports whether a host is below a former domain of the rack that is itself below a domain.
+func (v *View) belowLongerDomain(host, domain string) bool {
+	return v.format >= FormatV06 && slices.ContainsFunc(v.rack.Former.All(), func(former string) bool {
+		return len(former) > len(domain) && strings.HasSuffix(host, "."+former)
+	})
 }
 
 // labelOwner returns the app for which a label of the form APP--SERVICE is reserved, unless another app has that name.

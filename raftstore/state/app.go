@@ -27,13 +27,22 @@ func (v *View) Apps() iter.Seq[*api.App] { return table.Values(v.apps, "") }
 // AppNames returns the names of all apps.
 func (v *View) AppNames() []string { return table.Keys(v.apps) }
 
-// saveApp stores an app.
+// saveApp stores an app. An app with a new name claims its addresses.
 func (c *change) saveApp(a api.App) {
+	if _, exists := c.App(a.Name); !exists {
+		c.claim(claim{app: &a, addresses: true})
+	}
+	c.putApp(a)
+}
+
+// putApp writes an app into its table and its indexes.
+func (c *change) putApp(a api.App) {
 	put(c, &c.apps, string(a.Name), &a)
 	if a.Team != "" {
 		put(c, &c.appsOf, memberKey(&a), string(a.Name))
 	}
 	set(c, &c.automatic, a.Pipeline != nil && a.Pipeline.Automatic, string(a.Name), string(a.Name))
+	set(c, &c.deleting, a.Deleting, string(a.Name), string(a.Name))
 	c.changes.MarkApp(a.Name)
 }
 
@@ -47,9 +56,15 @@ func (c *change) eraseApp(app api.AppName) {
 		drop(c, &c.appsOf, memberKey(a))
 	}
 	drop(c, &c.apps, string(app))
+	drop(c, &c.deleting, string(app))
 	c.changes.MarkApp(app)
 	c.changes.MarkRoutes(app)
-	if owner, ok := c.labelOwner(string(app)); ok { // one of its services may get the name now
+	c.freeLabel(app)
+}
+
+// freeLabel marks the app one of whose services may get a label, now that no app has it as its name.
+func (c *change) freeLabel(app api.AppName) {
+	if owner, ok := c.labelOwner(string(app)); ok {
 		c.changes.MarkApp(owner.Name)
 	}
 }
@@ -66,9 +81,6 @@ func (cmd CreateApp) apply(c *change) *api.Error {
 	if _, ok := c.App(cmd.App.Name); ok {
 		return api.Errorf(api.CodeConflict, "app %q exists already", cmd.App.Name)
 	}
-	if err := c.CheckAddresses(cmd.App.Name); err != nil {
-		return err
-	}
 	if err := c.checkIsolation(cmd.App.Closed || cmd.App.Confined); err != nil {
 		return err
 	}
@@ -81,6 +93,7 @@ func (cmd CreateApp) apply(c *change) *api.Error {
 	a.ShortAddresses = c.Format() >= FormatV05
 	c.saveApp(a)
 	c.bindNewApp(&a)
+	c.settleWaiting()
 	c.event("app.created", a.Name, string(a.Name), "")
 	return nil
 }

@@ -34,6 +34,9 @@ type DeletedApp struct {
 	Volumes []*api.VolumeRecord `json:"volumes,omitempty"`
 	// Deployments are the ended deployments of its Releases.
 	Deployments []api.Deployment `json:"deployments,omitzero" since:"15"`
+	// KeepsLabel means that its name has the form APP--SERVICE, and that no such service may take it as its address. If
+	// the app was deleted in an older format, a service may have done so already.
+	KeepsLabel bool `json:"keeps_label,omitzero" since:"15"`
 }
 
 // Directories returns where the data of the app are.
@@ -223,6 +226,7 @@ func (c *change) keepDeletedApp(a *api.App, volumes []*api.VolumeRecord) {
 		return
 	}
 	d := DeletedApp{ID: fmt.Sprintf("%s.%d", a.Name, c.Index()), App: *a, Deleted: c.at, Volumes: volumes}
+	d.KeepsLabel = c.Format() >= FormatV06 && strings.Contains(string(a.Name), labelSeparator)
 	builds := map[api.BuildID]bool{}
 	for r := range c.Releases(a.Name) {
 		if len(d.Releases) < deletedAppReleases || r.ID == a.Release {
@@ -295,7 +299,6 @@ func (cmd UndeleteApp) apply(c *change) *api.Error {
 	if err := c.checkUndelete(d); err != nil {
 		return err
 	}
-	c.eraseDeletedApp(d.ID)
 	a := d.App
 	a.Deleting, a.Deployment, a.Rename = false, "", nil
 	if c.wasSucceeded(d) {
@@ -308,7 +311,8 @@ func (cmd UndeleteApp) apply(c *change) *api.Error {
 	if err := c.admit(&a); err != nil {
 		return err
 	}
-	c.saveApp(a)
+	c.saveApp(a) // while the deleted app is on record, which shows that the app is not a new one
+	c.eraseDeletedApp(d.ID)
 	for _, added := range d.Domains {
 		if owner, name := c.OtherOwner(a.Name, added.Host); owner == "" || name == added.Host { // not under its wildcard
 			c.saveDomain(added)
@@ -333,12 +337,6 @@ func (c *change) checkUndelete(d *DeletedApp) *api.Error {
 		return api.Errorf(api.CodeConflict,
 			"there is an app %q again; to have the one before back, delete this one first, and then: slipway apps undelete %s",
 			d.App.Name, d.ID)
-	}
-	if err := c.checkConsoleHost(string(d.App.Name) + "." + c.rack.Domain); err != nil {
-		return err
-	}
-	if err := c.checkServiceLabel(d.App.Name); err != nil {
-		return err
 	}
 	closes := d.App.Closed || d.App.Confined ||
 		slices.ContainsFunc(d.Releases, func(r api.Release) bool { return r.ID == d.App.Release && hasClosed(&r) })
@@ -395,6 +393,8 @@ func (cmd PurgeApp) apply(c *change) *api.Error {
 		c.leaveInBucket(&d.Backups[i])
 	}
 	c.eraseDeletedApp(cmd.ID)
+	c.freeLabel(d.App.Name)
+	c.settleWaiting()
 	c.event("app.purged", d.App.Name, cmd.ID, "")
 	return nil
 }

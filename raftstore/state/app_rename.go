@@ -130,7 +130,8 @@ func (v *View) checkRename(a *api.App, to api.AppName) *api.Error {
 			return refuse("%s", why)
 		}
 	}
-	return v.CheckAddresses(to)
+	renamed := &api.App{Name: to, Team: a.Team, ShortAddresses: a.ShortAddresses}
+	return v.checkClaim(claim{app: renamed, addresses: true}) // before the app is stopped
 }
 
 // namesApp says how an app counts on the old or the new name of another one; "" if it does not. It names no app of

@@ -98,6 +98,9 @@ func (s *State) apply(index uint64, e Entry, c *change, before Changes, joined b
 		}
 	}
 	err := e.Command.apply(c)
+	if c.refused != nil {
+		err = c.refused
+	}
 	if err != nil {
 		if joined && c.wrote {
 			return r, false

@@ -63,6 +63,7 @@ func (cmd PublishConsole) apply(c *change) *api.Error {
 	if rack == before {
 		return nil
 	}
+	c.saveRack(rack)
 	if rack.Console == "" {
 		c.event("console.unpublished", "", before.ConsoleHost(), "")
 	} else if err := c.checkPublished(rack); err != nil {
@@ -70,7 +71,6 @@ func (cmd PublishConsole) apply(c *change) *api.Error {
 	} else {
 		c.event("console.published", "", rack.ConsoleHost(), "")
 	}
-	c.saveRack(rack)
 	c.changeTable()
 	return nil
 }
@@ -84,10 +84,6 @@ func (c *change) checkPublished(rack Rack) *api.Error {
 	if route, _ := c.ConsoleRoute(); len(route.Targets) == 0 {
 		return api.Errorf(api.CodeConflict, "routers reach servers by IP address, and no server has told one; "+
 			"start them with an IP address in --registry-addr, see: slipway rack servers")
-	}
-	if owner, name := c.OtherOwner("", rack.ConsoleHost()); owner != "" {
-		return api.Errorf(api.CodeConflict,
-			"host %s belongs to app %s; choose another name for the console: slipway console publish NAME", name, owner)
 	}
 	return nil
 }

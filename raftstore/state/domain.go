@@ -82,11 +82,8 @@ func (cmd AddDomains) apply(c *change) *api.Error {
 	if a.Deleting {
 		return api.Errorf(api.CodeConflict, "app %q is being deleted", a.Name)
 	}
-	if err := c.checkConsoleHost(cmd.Hosts...); err != nil {
+	if err := c.checkClaim(claim{app: &a, hosts: cmd.Hosts}); err != nil {
 		return err
-	}
-	if conflict := c.FirstConflict(a.Name, cmd.Hosts); conflict != nil {
-		return conflict.APIError(&c.View, a.Name, nil)
 	}
 	before := table.Len(c.domains)
 	c.event("domain.added", a.Name, cmd.Key.String(), someHosts(cmd.Hosts))

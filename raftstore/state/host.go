@@ -106,22 +106,24 @@ func (v *View) HostService(app api.AppName, host string) api.ServiceName {
 
 // HostConflict is a name that an app asks for and another app owns.
 type HostConflict struct {
-	Host  string
-	Name  string // the owner's name: Host, or one that overlaps it
+	Host string
+	Name string // the owner's name: Host, or one that overlaps it
+	// Owner is "" if a deleted app keeps the name.
 	Owner api.AppName
 }
 
 // HostConflict returns the first name because of which an app cannot deploy these services, or nil. An app that asked
 // for the name before another one got it can still be deployed, without the name.
 func (v *View) HostConflict(app api.AppName, services []api.ServiceSpec) *HostConflict {
-	if v.format < FormatHosts {
-		return nil
-	}
 	return v.FirstConflict(app, HostsOf(services))
 }
 
 // FirstConflict returns the first of some names that an app cannot ask for, or nil.
 func (v *View) FirstConflict(app api.AppName, hosts []string) *HostConflict {
+	if v.format < FormatHosts {
+		return nil
+	}
+	var kept *reservations
 	for _, host := range hosts {
 		if h := v.Host(host); h.App == app || h.To == app || slices.Contains(h.Asks, app) {
 			continue
@@ -129,17 +131,20 @@ func (v *View) FirstConflict(app api.AppName, hosts []string) *HostConflict {
 		if owner, name := v.OtherOwner(app, host); owner != "" {
 			return &HostConflict{host, name, owner}
 		}
+		if kept == nil {
+			kept = v.reservationsAgainst(app)
+		}
+		if len(kept.of(host)) > 0 {
+			return &HostConflict{Host: host, Name: host}
+		}
 	}
 	return nil
 }
 
 // CheckHosts returns an error if an app cannot deploy these services, because of a host name or a port.
 func (v *View) CheckHosts(app api.AppName, services []api.ServiceSpec) *api.Error {
-	if err := v.checkConsoleHost(HostsOf(services)...); err != nil {
+	if err := v.checkClaim(claim{app: &api.App{Name: app}, hosts: HostsOf(services), services: services}); err != nil {
 		return err
-	}
-	if c := v.HostConflict(app, services); c != nil {
-		return c.APIError(v, app, services)
 	}
 	_, err := v.PortConflict(app, services)
 	return err
@@ -153,6 +158,9 @@ func (c *HostConflict) APIError(v *View, app api.AppName, services []api.Service
 	}
 	if c.Name != c.Host {
 		how = "meets " + c.Name + " of"
+	}
+	if c.Owner == "" {
+		how, whose = "is reserved for", "a deleted app that can still be restored"
 	}
 	if strings.HasPrefix(arg, "*") {
 		arg = "'" + arg + "'" // a shell would expand it
@@ -194,7 +202,7 @@ func (v *View) OtherOwner(app api.AppName, host string) (owner api.AppName, name
 			return h.App, h.Name
 		}
 	}
-	if parent == v.rack.Domain {
+	if parent == v.rack.Domain || v.format >= FormatV06 && slices.Contains(v.rack.Domains(), parent) {
 		for a := range v.Apps() {
 			if a.Name != app && !a.Deleting {
 				return a.Name, string(a.Name) + "." + parent
@@ -202,26 +210,6 @@ func (v *View) OtherOwner(app api.AppName, host string) (owner api.AppName, name
 		}
 	}
 	return "", ""
-}
-
-// CheckAddresses returns an error if an app cannot be created, because another one owns a name that would be one of
-// its addresses.
-func (v *View) CheckAddresses(app api.AppName) *api.Error {
-	if v.format < FormatHosts || v.rack.Domain == "" {
-		return nil
-	}
-	address := string(app) + "." + v.rack.Domain
-	if err := v.checkConsoleHost(address); err != nil {
-		return err
-	}
-	for key, h := range table.All(v.hosts, hostKey(address)) {
-		if rest := key[len(hostKey(address)):]; (rest == "" || rest[0] == '.') && h.App != "" && h.App != app {
-			return api.Errorf(api.CodeConflict,
-				"app %s would answer at %s, and host %s belongs to app %s: choose another name, or take the host out of the manifest of app %s and deploy that first",
-				app, address, h.Name, h.App, h.App)
-		}
-	}
-	return v.checkServiceLabel(app)
 }
 
 // HostsOf lists the names that services ask for, in addition to the addresses of their app.
@@ -288,6 +276,9 @@ func (cmd MoveHost) apply(c *change) *api.Error {
 		return nil
 	}
 	owner, _ := c.OtherOwner(a.Name, host)
+	if kept := c.KeptFrom(a.Name, host); owner == "" && len(kept) > 0 {
+		owner = kept[0].Name
+	}
 	if owner == "" {
 		return api.Errorf(api.CodeConflict,
 			"host %s belongs to nobody, so there is nothing to move: write it under domain: in the manifest of app %s and deploy that", host, a.Name)
@@ -332,7 +323,7 @@ func (c *change) settleHost(host string, app api.AppName) {
 			h.Asks = append(h.Asks, old.App)
 		}
 	} else if !stays {
-		h.App = c.nextOwner(old, h)
+		h.App = c.nextOwner(old, c.withoutReserved(old, h))
 	}
 	if h.App == h.To {
 		h.To = ""
@@ -346,6 +337,17 @@ func (c *change) settleHost(host string, app api.AppName) {
 	if h.App != old.App {
 		c.settleCovered(host)
 	}
+}
+
+// withoutReserved returns a name's record without the apps that go on waiting for it, because a deleted app keeps it.
+// An app that asks for the first time is not among them, since its claim has been checked.
+func (c *change) withoutReserved(old, h Host) Host {
+	own, isAddress := c.AddressOf(h.Name)
+	h.Asks = slices.DeleteFunc(slices.Clone(h.Asks), func(app api.AppName) bool {
+		waits := slices.Contains(old.Asks, app) && app != h.To && !(isAddress && own.Name == app)
+		return waits && len(c.reservationsAgainst(app).of(h.Name)) > 0
+	})
+	return h
 }
 
 // wildcardOwner returns the app that owns the wildcard which covers a name, or "".
@@ -374,7 +376,10 @@ func (c *change) settleCovered(host string) {
 // first that asked. If only another app's wildcard serves the name, it does so until the move. An app that is undeleted
 // can ask for such a name without one.
 func (c *change) nextOwner(old, h Host) api.AppName {
+	own, isAddress := c.AddressOf(h.Name)
 	switch covers := c.wildcardOwner(h.Name); {
+	case old.App == "" && isAddress && c.Format() >= FormatV06:
+		return own.Name
 	case old.App == "" && covers != "" && slices.Contains(h.Asks, covers):
 		return covers
 	case old.App == "" && covers != "":

@@ -80,8 +80,15 @@ func (c *change) saveRack(r Rack) {
 	if host := c.rack.ConsoleHost(); host != "" && host != r.ConsoleHost() {
 		r.FormerConsole = host
 	}
+	old := c.rack
 	c.rack = r
 	c.changes.All = true
+	switch {
+	case r.Domain != old.Domain && c.Format() >= FormatV06:
+		c.claimDomain()
+	case r.Console != old.Console:
+		c.claimConsole()
+	}
 }
 
 // URL returns where clients reach a host of the rack. It prefers HTTPS, and omits the default port of a scheme.

@@ -48,14 +48,8 @@ func (cmd SetDomain) apply(c *change) *api.Error {
 	old := rack.Domain
 	rack.Domain, rack.Former, rack.DomainSet = cmd.Domain, api.TextsOf(former), true
 	c.saveRack(rack)
-	for a := range c.Apps() {
-		if err := c.CheckAddresses(a.Name); err != nil {
-			return err
-		}
-	}
-	if owner, name := c.OtherOwner("", rack.ConsoleHost()); rack.Console != "" && owner != "" {
-		return api.Errorf(api.CodeConflict, "the console would be at %s, which belongs to app %s; choose another domain",
-			name, owner)
+	if c.Format() < FormatV06 { // in later formats, saveRack does this
+		c.claimDomain()
 	}
 	c.changeTable()
 	c.event("rack.domain", "", rack.Domain, "it was "+old)

@@ -130,5 +130,6 @@ func (c *change) removeApp(name api.AppName) {
 	}
 	c.eraseAlerts(name)
 	c.eraseApp(name)
+	c.settleWaiting()
 	c.event("app.removed", name, string(name), "")
 }

@@ -58,7 +58,7 @@ type stored struct {
 // stored lists the tables in the order of a snapshot.
 func (c *change) stored() []stored {
 	return []stored{
-		indexed("app", c.apps, c.saveApp),
+		indexed("app", c.apps, c.putApp),
 		plain(c, "team", &c.teams),
 		plain(c, "was_active", &c.wasActive),
 		indexed("build", c.builds, c.saveBuild),

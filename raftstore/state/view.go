@@ -94,6 +94,7 @@ type View struct {
 	deploysOpen   table.Table[string]          // id
 	proposalsOpen table.Table[string]          // that wait
 	automatic     table.Table[string]          // apps with an automatic pipeline
+	deleting      table.Table[string]          // the apps that are being deleted
 	processesOf   table.Table[*processSet]     // by app/service
 	pending       *processSet                  // live ones without a node
 	displaced     *processSet                  // see Displaced

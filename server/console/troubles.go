@@ -92,7 +92,7 @@ func (t troubleRow) Link() string {
 		return app + "/timers"
 	case api.TroubleJob:
 		return app + "/jobs"
-	case api.TroubleCertificate:
+	case api.TroubleCertificate, api.TroubleDomain:
 		if t.App != "" {
 			return app + "/domains"
 		}

@@ -107,6 +107,9 @@ func (s *Server) deploymentUpdate(v *state.View, d *api.Deployment) (api.Deploym
 	}
 	for i := range release.Services {
 		info := serviceInfo(v, a.Name, release, &release.Services[i])
+		info.Domains = slices.DeleteFunc(slices.Clone(info.Domains), func(host string) bool {
+			return v.AnotherAnswers(a.Name, host)
+		})
 		if info.Waiting == "" && d.Status == api.DeployRunning {
 			info.Waiting = ingress.AwaitedRouter(v, a.Name, &release.Services[i])
 		}

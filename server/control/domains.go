@@ -147,7 +147,7 @@ func checkHosts(v *state.View, app api.AppName, services []api.ServiceSpec, visi
 		}
 		return checkRedirects(v, app, services)
 	}
-	if visible == nil || visible(c.Owner) {
+	if c.Owner == "" || visible == nil || visible(c.Owner) {
 		return c.APIError(v, app, services)
 	}
 	return hostTaken(c.Host)
@@ -210,7 +210,7 @@ func (s *Server) checkVisitors(ctx context.Context, v *state.View, to api.AppNam
 	return nil
 }
 
-// MoveDomain moves a host name to another app. The caller must have access to both.
+// MoveDomain moves a host name to another app. The caller must have access to both, also if the first is deleted.
 func (s *Server) MoveDomain(ctx context.Context, r *pb.MoveDomainRequest) (*api.Domain, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
@@ -222,6 +222,11 @@ func (s *Server) MoveDomain(ctx context.Context, r *pb.MoveDomainRequest) (*api.
 	}
 	if owner, _ := v.OtherOwner(a.Name, host); owner != "" && !s.cfg.Callers.Visible(ctx, owner) {
 		return nil, hostTaken(host)
+	}
+	if t, limited := s.limitedToken(ctx, v); limited {
+		if slices.ContainsFunc(v.KeptFrom(a.Name, host), func(deleted *api.App) bool { return !v.Reaches(t, deleted) }) {
+			return nil, hostTaken(host)
+		}
 	}
 	if err := s.checkVisitors(ctx, v, a.Name, host); err != nil {
 		return nil, err

@@ -139,7 +139,7 @@ func LeaveToOthers(v *state.View, app api.AppName, services []api.ServiceSpec) {
 	}
 	taken := func(host string) bool {
 		owner, _ := v.OtherOwner(app, strings.ToLower(host))
-		return owner != ""
+		return owner != "" || len(v.KeptFrom(app, strings.ToLower(host))) > 0
 	}
 	for i := range services {
 		one := &services[i]

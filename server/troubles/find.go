@@ -76,6 +76,7 @@ var ofRack = []func(*search){
 // ofApp has the kinds whose troubles belong to an app. They are not called for one that is being deleted.
 var ofApp = []func(*search, *api.App){
 	(*search).services,
+	(*search).lostAddresses,
 	(*search).databases,
 	(*search).oversizedVolumes,
 	(*search).volumes,

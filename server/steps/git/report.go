@@ -55,8 +55,10 @@ func URLs(v *state.View, k *state.Pull) (urls []string) {
 	}
 	if r, ok := v.Release(a.Release); ok {
 		for i := range r.Services {
-			if s := &r.Services[i]; s.Routed() && s.Resource == "" && s.Scale.Max > 0 {
-				urls = append(urls, v.Rack().URL(v.ActiveAddress(api.ServiceKey{App: a.Name, Service: s.Name})))
+			s := &r.Services[i]
+			host := v.ActiveAddress(api.ServiceKey{App: a.Name, Service: s.Name})
+			if s.Routed() && s.Resource == "" && s.Scale.Max > 0 && !v.AnotherAnswers(a.Name, host) {
+				urls = append(urls, v.Rack().URL(host))
 			}
 		}
 	}

@@ -87,18 +87,21 @@ func TestNoAppTakesTheLabelOfAnother(t *testing.T) {
 
 	h.must(t, h.do(state.DeleteApp{App: "shop--docs"}))
 	h.must(t, h.do(state.Reap{Apps: []api.AppName{"shop--docs"}}))
+	h.prints(t, "shop", "docs", "docs.shop")
+	h.must(t, h.do(state.UndeleteApp{App: "shop--docs", Deployment: "D0"}))
+	h.remove(t, "shop--docs")
+	h.purge(t, "shop--docs")
 	h.prints(t, "shop", "docs", "shop--docs")
-	refused(t, h.do(state.UndeleteApp{App: "shop--docs", Deployment: "D0"}), "is an address of service docs of app shop")
 
 	h.serve(t, "shop", "web")
 	refused(t, h.do(state.CreateApp{App: api.App{Name: "shop--api"}}), taken) // a rollback brings it back
 
 	h.must(t, h.deploy("blog", "news--api.rack.test"))
+	refused(t, h.do(state.CreateApp{App: api.App{Name: "news"}}), "host news--api.rack.test belongs to app blog")
+	refused(t, h.do(state.BeginRename{App: "shop", Rename: api.Rename{To: "news"}}), "belongs to app blog")
+	h.must(t, h.deploy("blog"))
 	h.must(t, h.do(state.CreateApp{App: api.App{Name: "news"}}))
 	h.serve(t, "news", "web", "api")
-	h.prints(t, "news", "api", "api.news")
-	h.check(t, "it had the name first", "news--api.rack.test", "blog")
-	h.must(t, h.deploy("blog"))
 	h.prints(t, "news", "api", "news--api")
 }
 

@@ -207,7 +207,7 @@ func TestDomainsOfAnOldRackStayWhereTheyAre(t *testing.T) {
 }
 
 // TestEachHostHasOneOwner: in whatever order apps are deployed and deleted, and domains moved, a host never leads to
-// more than one app. It belongs to no app only if no active release asks for it.
+// more than one app. It belongs to no app only if no active release asks for it, or if a deleted app keeps it.
 func TestEachHostHasOneOwner(t *testing.T) {
 	apps := []api.AppName{"a", "b", "c"}
 	names := []string{"x.test", "*.test", "y.test", "web.a.rack.test", "b.rack.test", "*.rack.test", "c.rack.test"}
@@ -250,7 +250,8 @@ func (h *hosts) owned(t *rapid.T, names []string) {
 		}
 		for a := range v.Apps() {
 			r, ok := v.Release(a.Release)
-			if ok && !a.Deleting && slices.Contains(state.HostsOf(r.Services), host) && v.Host(host).App == "" {
+			if ok && !a.Deleting && slices.Contains(state.HostsOf(r.Services), host) && v.Host(host).App == "" &&
+				len(v.KeptFrom(a.Name, host)) == 0 {
 				t.Fatalf("%s is asked for by the active release of %s, and belongs to nobody: %+v", host, a.Name, v.Host(host))
 			}
 		}
