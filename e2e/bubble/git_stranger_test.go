@@ -170,7 +170,7 @@ func TestGitFetchesThatHangHoldUpNoOtherTeam(t *testing.T) {
 	})
 }
 
-// TestGitPushTimeBesideFetchesThatHang compares two medians of the same run.
+// TestGitPushTimeBesideFetchesThatHang compares medians of the same run.
 func TestGitPushTimeBesideFetchesThatHang(t *testing.T) {
 	need.Long(t)
 	withRealGit(t, func(r *rack, s *gitserver.Server) {
@@ -192,12 +192,20 @@ func TestGitPushTimeBesideFetchesThatHang(t *testing.T) {
 		}
 		usual := median()
 		r.hangFetches(s)
-		beside := median()
-		t.Logf("a push takes %s, and %s beside twenty fetches that hang: ratio %.2f", usual, beside,
-			beside.Seconds()/usual.Seconds())
-		if beside > 2*usual {
-			t.Error("that is more than twice the usual time")
+		compare := func(what string) {
+			beside := median()
+			t.Logf("a push takes %s, and %s beside twenty %s that hang: ratio %.2f", usual, beside, what,
+				beside.Seconds()/usual.Seconds())
+			if beside > 2*usual {
+				t.Error("that is more than twice the usual time")
+			}
 		}
+		compare("fetches")
+		s.Mux.HandleFunc("GET /huge/", func(_ http.ResponseWriter, req *http.Request) { <-req.Context().Done() })
+		for n := range 20 {
+			r.must(nil, r.PauseGit(r.ctx, api.AppName(fmt.Sprint("huge", n)), false)) // this makes the rack look
+		}
+		compare("polls")
 	})
 }
 

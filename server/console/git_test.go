@@ -2,11 +2,23 @@ package console
 
 import (
 	"context"
+	"net/http"
+	"net/url"
+	"testing"
 	"time"
 
 	"slipway/api"
 	"slipway/api/pb"
 )
+
+func TestAFormThatFailsDoesNotRepeatTheToken(t *testing.T) {
+	f := &form{Fields: []field{{Name: "repository"}, gitTokenField}}
+	f.keep(&call{r: &http.Request{URL: &url.URL{},
+		PostForm: url.Values{"repository": {exampleURL}, gitTokenField.Name: {"TOPSECRET"}}}}, false)
+	if f.Fields[0].Value != exampleURL || f.Fields[1].Value != "" {
+		t.Errorf("the form has %+v", f.Fields)
+	}
+}
 
 func (f *fakeRack) ListGit(context.Context, *pb.AppRequest) (*pb.Documents, error) {
 	const commit = "3f786850e387550fdab836ed7e6dc881de23001b"

@@ -2,6 +2,7 @@ package troubles
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"slipway/api"
@@ -33,7 +34,7 @@ func (s *search) git(a *api.App) {
 		}
 	case r == nil:
 		return
-	case r.Status == api.RunQueued && r.Message != "" && s.Now.Sub(r.Created) >= gitGrace:
+	case r.Status == api.RunQueued && r.Message != "" && s.Now.Sub(r.Created) >= gitGrace && !s.fetches(a):
 		t.Summary = fmt.Sprintf("commit %.10s cannot be fetched yet", r.Commit)
 		t.Since, t.Evidence = r.Created, []string{r.Message}
 	case s.behindBranch(a, g, r):
@@ -51,6 +52,13 @@ func (s *search) git(a *api.App) {
 		t.Summary, t.Since, t.Evidence = fmt.Sprintf("commit %.10s was not built", r.Commit), r.Ended, []string{r.Message}
 	}
 	s.add(t)
+}
+
+// fetches reports whether a run of an app's branch is fetching without a problem. Newer runs may wait for that.
+func (s *search) fetches(a *api.App) bool {
+	return slices.ContainsFunc(s.v.GitRuns(a.Name), func(r *api.GitRun) bool {
+		return r.Pull == 0 && r.Status == api.RunQueued && r.Message == ""
+	})
 }
 
 // behindBranch reports whether the last commit of an app has stayed out for long, and nobody has decided that. A person

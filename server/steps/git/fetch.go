@@ -37,13 +37,14 @@ func Described(g *state.GitConnection, r api.GitRun, commit Head) *api.GitRun {
 }
 
 // unread reports whether the commit of a run may still turn out to ask to be skipped. Such a run stops no older one.
+// Before FormatV06 the mark is not stored, so a run that was skipped stays unread.
 func (p *pass) unread(r *api.GitRun) bool {
 	_, built := p.v.Build(r.Build)
-	return Polled(p.g, r) && !built && p.Fetches[r.Number].Read == nil
+	return Polled(p.g, r) && !built && (p.Fetches[r.Number].Read == nil || r.Status == api.RunSkipped)
 }
 
-// fetch lets a queued run of the branch fetch its commit. An app has one fetch at a time: one that is under way goes
-// on, and otherwise the newest commit is first.
+// fetch lets a queued run of the branch fetch its commit. An app downloads one unread commit at a time: one that is
+// under way goes on, and otherwise the newest is first.
 func (p *pass) fetch(r *api.GitRun) {
 	own := p.Fetches[r.Number]
 	if !p.unread(r) && p.olderBuilds(r) {
@@ -55,7 +56,8 @@ func (p *pass) fetch(r *api.GitRun) {
 	}
 	first := p.fetching
 	for _, other := range p.runs {
-		if p.unread(r) && other.Number < r.Number && other.Status == api.RunQueued && p.Fetches[other.Number].Running {
+		if other.Number < r.Number && p.unread(r) && p.unread(other) && other.Status == api.RunQueued &&
+			p.Fetches[other.Number].Running {
 			first = other.Number
 		}
 	}
