@@ -43,6 +43,11 @@ func (w *imageBuilder) Build(
 	}
 	return build.Outlast(ctx, build.Job{
 		App: a.App, Build: *a.Build, Fetch: w.fetch, Pushed: pushed, Pulled: pulled,
+		Exchange: func(ctx context.Context, server string) (api.RegistryLogin, error) {
+			reply, err := w.agents.GetRegistryLogin(ctx, &pb.RegistryLoginRequest{Process: string(a.Process), Server: server})
+			return api.RegistryLogin{Server: server, Username: reply.GetUsername(), Password: reply.GetPassword()},
+				pb.FromError(err)
+		},
 		Log: func(stream, text string) {
 			s := logfmt.Stdout
 			if stream == "stderr" {

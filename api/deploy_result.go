@@ -19,7 +19,8 @@ type DeployResult struct {
 	URLs map[ServiceName]string `json:"urls"`
 	// Plan says what the deployment has changed.
 	Plan *DeploymentPlan `json:"plan,omitempty"`
-	// Warnings say which data the deployment has left behind, and which changes at AWS are not complete.
+	// Warnings say which data the deployment has left behind, which images may be out of date, and which changes at AWS
+	// are not complete.
 	Warnings []string `json:"warnings,omitempty"`
 }
 

@@ -56,7 +56,7 @@ const (
 // The actions of lines that describe a consequence of a deployment. They appear only in a PlanLine.
 const (
 	PlanDowntime PlanAction = "downtime" // a service is unavailable for a moment
-	PlanNote     PlanAction = "note"     // a rollback does not undo a migration
+	PlanNote     PlanAction = "note"     // a rollback does not undo a migration, or an image may be out of date
 )
 
 // ImageChange says why a service gets another image.
@@ -86,6 +86,8 @@ type PlannedService struct {
 	Changes []string `json:"changes,omitempty" since:"14"`
 	// Downtime says why the service is unavailable while it restarts; "" if it stays available.
 	Downtime string `json:"downtime,omitempty" since:"15"`
+	// Unconfirmed means that its image, or that of its init container, comes from a Pull that is unconfirmed.
+	Unconfirmed bool `json:"unconfirmed,omitzero" since:"15"`
 }
 
 // PlannedData is the part of a plan about one resource or volume.
@@ -220,11 +222,29 @@ func (p *DeploymentPlan) Lines() (lines []PlanLine) {
 		if s.Downtime != "" {
 			lines = append(lines, PlanLine{PlanDowntime, s.name(), s.Downtime})
 		}
+		if s.Unconfirmed {
+			lines = append(lines, PlanLine{PlanNote, s.name(), unconfirmedImage})
+		}
 	}
 	if p.Migration != nil {
 		lines = append(lines, PlanLine{PlanNote, "migration", p.Migration.String()})
 	}
 	return lines
+}
+
+const unconfirmedImage = "its image may be out of date, because only the mirror answered for its tag"
+
+// ImageWarnings returns a warning for each service whose image may be out of date. p may be nil.
+func (p *DeploymentPlan) ImageWarnings() (warnings []string) {
+	if p == nil {
+		return nil
+	}
+	for _, s := range p.Services {
+		if s.Unconfirmed {
+			warnings = append(warnings, s.name()+": "+unconfirmedImage)
+		}
+	}
+	return warnings
 }
 
 func (s PlannedService) name() string { return string(cmp.Or(s.RenamedTo, s.Service.Resource())) }

@@ -209,6 +209,8 @@ type JobInfo struct {
 	// Retried counts the tries that failed and were not the last, Interrupted those that did not count.
 	Retried     int `json:"retried"`
 	Interrupted int `json:"interrupted"`
+	// Warnings say that its image may be out of date.
+	Warnings []string `json:"warnings,omitempty"`
 
 	// Lists of jobs leave out the rest. The tasks are ranges of indexes: "0-4003,4005".
 	SucceededTasks string        `json:"succeeded_tasks,omitempty"`

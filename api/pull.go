@@ -20,6 +20,13 @@ type Pull struct {
 	Image Image `json:"image,omitzero" since:"14"`
 	// Public means that the registry serves the image without a login, so other apps may use the copy.
 	Public bool `json:"public,omitzero" since:"14"`
+	// Unconfirmed means that the build needed the current image of a tag, and only a mirror said which one that is.
+	Unconfirmed bool `json:"unconfirmed,omitzero" since:"15"`
+}
+
+// Unconfirmed reports whether an image of the build may be out of date; see Pull.Unconfirmed.
+func (b *Build) Unconfirmed() bool {
+	return slices.ContainsFunc(b.Pulls, func(p Pull) bool { return p.Unconfirmed })
 }
 
 // PullOptions tell a build which images the rack already has, and where to fetch the others.

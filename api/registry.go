@@ -19,7 +19,29 @@ type RegistryLogin struct {
 	Server   string `json:"server"`
 	Username string `json:"username"`
 	Password string `json:"password"`
+	// Exchange means that the login has no password yet. A build asks a server for one when it needs the registry.
+	Exchange bool `json:"exchange,omitempty"`
 }
+
+// ECRUser is the username that belongs to the temporary passwords of Amazon ECR.
+const ECRUser = "AWS"
+
+var ecrRule = pattern.New(
+	`^\d{12}\.dkr[.-]ecr(?:-fips)?\.([a-z]+(?:-[a-z]+)+-\d+)\.(?:amazonaws\.(?:com|com\.cn|eu)|on\.aws)(?::443)?$`)
+
+// ECRRegion returns the region of a private registry at Amazon ECR; "" for any other server.
+func ECRRegion(server string) string {
+	if parts := ecrRule.FindStringSubmatch(server); parts != nil {
+		return parts[1]
+	}
+	return ""
+}
+
+// IsAWSKey reports whether the login is an access key or RoleKey, which must be exchanged for a password of ECR.
+func (l RegistryLogin) IsAWSKey() bool { return ECRRegion(l.Server) != "" && l.Username != ECRUser }
+
+// IsAWSRole reports whether the login stands for the role of the servers, which has no password.
+func (l RegistryLogin) IsAWSRole() bool { return l.IsAWSKey() && l.Username == RoleKey }
 
 // PullLogin is a login for a registry that a manifest names. The password is in a variable of the app.
 type PullLogin struct {

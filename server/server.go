@@ -301,6 +301,7 @@ func (s *Server) openServices() (err error) {
 		Store: s.store, Secrets: processSecrets{secrets, s.authority},
 		Sources: nodeFiles{sourceFiles{s.sources, s}}, Now: time.Now, Log: s.cfg.Log,
 		ConfirmedView: s.store.Linearizable,
+		ExchangeLogin: s.aws().RegistryLogin,
 		Authorize:     auth.AuthorizeNode, Issue: s.authority.issue, Leader: s.leaderAddr,
 		Leaving:    func(v *state.View, n *api.Node) (string, error) { return s.control.Leaving(v, n) },
 		Servers:    func() *pb.Servers { return serverAddresses(s.store.View(), s.leaderID()) },

@@ -61,6 +61,8 @@ type Job struct {
 	Build api.BuildAssignment
 	// Fetch opens a source archive by its digest. It is called at most once.
 	Fetch func(ctx context.Context, digest string) (io.ReadCloser, error)
+	// Exchange gets a temporary login for a registry whose login in Build has Exchange set.
+	Exchange func(ctx context.Context, server string) (api.RegistryLogin, error)
 	// Log receives a line of progress; stream is "stdout" or "stderr". Calls do not overlap.
 	Log func(stream, text string)
 	// Pushed is called when the registry has the new image of some services, or its base, while the build goes on. It may

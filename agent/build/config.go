@@ -64,6 +64,8 @@ type Config struct {
 	Deny []netip.Prefix
 	// Roots are the CAs of registries outside the rack; nil means the machine's.
 	Roots *x509.CertPool `json:"-"`
+	// Transport replaces the network when images are pulled, for the rack's registry and all others. Only tests set it.
+	Transport http.RoundTripper `json:"-"`
 	// Repairs is told when a damaged cache is discarded; may be nil.
 	Repairs *damage.Repairs `json:"-"`
 	// Source limits what an uploaded archive may unpack to.

@@ -45,11 +45,14 @@ func (f externalTransport) RoundTrip(req *http.Request) (*http.Response, error) 
 	return f.RoundTripper.RoundTrip(req)
 }
 
-// login returns the login for a registry, if there is one.
+// login returns the login for a registry, if there is one. A login that must be exchanged has no authenticator.
 func (f externalTransport) login(registry string) (api.RegistryLogin, authn.Authenticator) {
 	l, ok := api.LoginFor(f.logins, registry)
 	if !ok {
 		return l, authn.Anonymous
+	}
+	if l.Exchange {
+		return l, nil
 	}
 	return l, &authn.Basic{Username: l.Username, Password: l.Password}
 }
@@ -59,6 +62,15 @@ func explainLogin(l api.RegistryLogin, err error) error {
 	t, ok := errors.AsType[*transport.Error](err)
 	if l.Server == "" || !ok || t.StatusCode != http.StatusUnauthorized && t.StatusCode != http.StatusForbidden {
 		return err
+	}
+	if l.Exchange {
+		return api.Errorf(api.CodeInvalid, "registry %s refuses it to the AWS login %s; in IAM or in the repository's "+
+			"policy, allow ecr:BatchGetImage and ecr:GetDownloadUrlForLayer: %w", l.Server, l.Username, err)
+	}
+	if api.ECRRegion(l.Server) != "" {
+		return api.Errorf(api.CodeInvalid, "registry %s refuses it to user %s, and passwords of ECR expire after 12 hours; "+
+			"give the rack an access key instead: slipway rack registries add %[1]s ACCESS_KEY_ID: %[3]w",
+			l.Server, l.Username, err)
 	}
 	return api.Errorf(api.CodeInvalid, "registry %s refuses it to user %s, whose password may be wrong; %s: %w", l.Server,
 		l.Username, giveLogin(l.Server), err)

@@ -3,11 +3,14 @@ package build
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/types"
 
 	"slipway/api"
 )
@@ -56,6 +59,7 @@ func (p *puller) keep(ctx context.Context, service *api.ServiceSpec) (api.Image,
 	}
 	for _, known := range p.job.Build.Pulls.Known {
 		if known.Image == kept {
+			known.Unconfirmed = false // this build does not claim that the image is current
 			p.remember(known)
 		}
 	}
@@ -75,7 +79,8 @@ func (j *Job) service(name api.ServiceName) *api.ServiceSpec {
 	return &all[slices.IndexFunc(all, func(s api.ServiceSpec) bool { return s.Name == name })]
 }
 
-// checkManifest refuses ambiguous manifests, and those that would need too much memory.
+// checkManifest refuses ambiguous manifests, those that would need too much memory, and those of other things than
+// container images.
 func checkManifest(image v1.Image) error {
 	raw, err := image.RawManifest()
 	if err != nil {
@@ -83,6 +88,7 @@ func checkManifest(image v1.Image) error {
 	}
 	var doc struct {
 		Config    v1.Descriptor
+		Layers    []v1.Descriptor
 		Manifests json.RawMessage
 	}
 	if err := json.Unmarshal(raw, &doc); err != nil {
@@ -95,7 +101,30 @@ func checkManifest(image v1.Image) error {
 		return api.Errorf(api.CodeInvalid, "its configuration has %s, the limit is %s",
 			api.Bytes(doc.Config.Size), api.Bytes(documentMax))
 	}
+	if kind := artifactType(doc.Config, doc.Layers); kind != "" {
+		return api.Errorf(api.CodeInvalid, "%w, but an artifact of the type %.200q; check its name and tag",
+			errNotImage, kind)
+	}
 	return nil
+}
+
+var errNotImage = errors.New("it is not a container image")
+
+// artifactType returns the media type that shows that a manifest describes something like a Helm chart or an SBOM; ""
+// for a container image. Old tools left media types out, or wrote application/octet-stream.
+func artifactType(config v1.Descriptor, layers []v1.Descriptor) types.MediaType {
+	untyped := func(t types.MediaType) bool { return t == "" || t == "application/octet-stream" }
+	if !config.MediaType.IsConfig() && !untyped(config.MediaType) {
+		return config.MediaType
+	}
+	for _, layer := range layers {
+		kind := string(layer.MediaType)
+		if !strings.HasPrefix(kind, "application/vnd.oci.image.layer.") &&
+			!strings.HasPrefix(kind, "application/vnd.docker.image.rootfs.") && !untyped(layer.MediaType) {
+			return layer.MediaType
+		}
+	}
+	return ""
 }
 
 func imageSize(image v1.Image) (api.Bytes, error) {

@@ -194,7 +194,7 @@ func TestMirrorRefusesLies(t *testing.T) {
 		"layer size":             {"/manifests/", replace(`"layers":[{"mediaType":"application/vnd.docker.image.rootfs.diff.tar.gzip","size":`, `"layers":[{"mediaType":"application/vnd.docker.image.rootfs.diff.tar.gzip","size":1`), "does not deliver what it promises"},
 		"configuration of 10 GB": {"/manifests/", replace(`"config":{"mediaType":"application/vnd.docker.container.image.v1+json","size":`, `"config":{"mediaType":"application/vnd.docker.container.image.v1+json","size":10000000`), "its configuration has"},
 		"image and index":        {"/manifests/", replace(`"schemaVersion":2,`, `"schemaVersion":2,"manifests":[],`), "at once"},
-		"endless manifest":       {"/manifests/", endless, "does not deliver what it promises"},
+		"endless manifest":       {"/manifests/", endless, "larger than the limit of 8"},
 		"not JSON": {"/manifests/", func(w http.ResponseWriter, _ *http.Request, _ []byte) {
 			w.Header().Del("Docker-Content-Digest")
 			_, _ = w.Write([]byte("{"))
@@ -208,7 +208,7 @@ func TestMirrorRefusesLies(t *testing.T) {
 			w.Header().Del("Docker-Content-Digest")
 			_, _ = w.Write([]byte(`{"schemaVersion":2,"manifests":[{"mediaType":"application/vnd.oci.image.manifest.v1+json","size":3,"digest":"sha256:` +
 				strings.Repeat("a", 64) + `","platform":{"os":"windows","architecture":"arm"}}]}`))
-		}, "cannot run on linux"},
+		}, "not published for linux/"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

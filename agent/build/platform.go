@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	goruntime "runtime"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/containerd/platforms"
@@ -30,8 +30,9 @@ type pulled struct {
 	platforms []string
 }
 
-// selectPlatforms selects the platforms of an image that the rack has nodes for, or else that of this machine.
-func selectPlatforms(d *remote.Descriptor, platforms []string) (*pulled, error) {
+// selectPlatforms selects the images for some platforms. If there is at most one, or a list has none of them, it selects
+// the image for the platform single.
+func selectPlatforms(d *remote.Descriptor, several []string, single platforms.Platform) (*pulled, error) {
 	if !d.MediaType.IsIndex() {
 		image, err := d.Image()
 		if err != nil {
@@ -43,72 +44,77 @@ func selectPlatforms(d *remote.Descriptor, platforms []string) (*pulled, error) 
 	if err != nil {
 		return nil, err
 	}
-	if len(platforms) > 1 {
-		if p, err := selectFromList(list, platforms); p != nil || err != nil {
+	if len(several) > 1 {
+		if p, err := selectFromList(list, several); p != nil || err != nil {
 			return p, err
 		}
 	}
-	image, err := nativeImage(list)
+	image, _, err := bestImage(list, single)
 	if err != nil {
 		return nil, err
 	}
 	return singleImage(image)
 }
 
-var errNoPlatform = errors.New("it is only published for other platforms")
+var errNoPlatform = errors.New("it is not published for")
 
-// nativeImage returns the first image in a list that is for this machine. An entry without a platform is for amd64.
-func nativeImage(list v1.ImageIndex) (v1.Image, error) {
+// bestImage returns the container image in a list that suits a platform best, and the list's entry that leads to it.
+func bestImage(list v1.ImageIndex, platform platforms.Platform) (v1.Image, v1.Descriptor, error) {
 	all, err := list.IndexManifest()
 	if err != nil {
-		return nil, err
+		return nil, v1.Descriptor{}, err
 	}
-	for _, d := range all.Manifests {
-		platform := cmp.Or(d.Platform, &v1.Platform{OS: "linux", Architecture: "amd64"})
-		if platform.OS != "linux" || platform.Architecture != goruntime.GOARCH {
-			continue
+	const triesMax = 10 // each one is a request
+	entries := suitable(all.Manifests, platform)
+	err = api.Errorf(api.CodeInvalid, "%w %s; use another image or tag", errNoPlatform, platforms.Format(platform))
+	for _, d := range entries[:min(len(entries), triesMax)] {
+		var image v1.Image
+		image, err = listedImage(list, d, platform)
+		if !errors.Is(err, errNotImage) && !errors.Is(err, errNoPlatform) {
+			return image, d, err
 		}
-		if !d.MediaType.IsIndex() {
-			return list.Image(d.Digest)
+	}
+	return nil, v1.Descriptor{}, err
+}
+
+// suitable returns the entries that may run on a platform, the best first: those that Docker accepts, in its order, then
+// those for newer processors of the architecture, and then those that name no platform.
+func suitable(entries []v1.Descriptor, platform platforms.Platform) []v1.Descriptor {
+	platform = platforms.Normalize(platform)
+	matcher := platforms.Only(platform)
+	var accepted, newer, unnamed []v1.Descriptor
+	for _, d := range entries {
+		switch listed := listedPlatform(d); {
+		case d.Platform == nil:
+			unnamed = append(unnamed, d)
+		case matcher.Match(listed):
+			accepted = append(accepted, d)
+		case platform.Variant == "" && listed.OS == platform.OS && listed.Architecture == platform.Architecture:
+			newer = append(newer, d)
 		}
+	}
+	sort.SliceStable(accepted, func(i, j int) bool {
+		return matcher.Less(listedPlatform(accepted[i]), listedPlatform(accepted[j]))
+	})
+	sort.SliceStable(newer, func(i, j int) bool { return newer[i].Platform.Variant < newer[j].Platform.Variant })
+	return slices.Concat(accepted, newer, unnamed)
+}
+
+// listedImage returns the image of an entry, which may be another list.
+func listedImage(list v1.ImageIndex, d v1.Descriptor, platform platforms.Platform) (v1.Image, error) {
+	if d.MediaType.IsIndex() {
 		nested, err := list.ImageIndex(d.Digest)
 		if err != nil {
 			return nil, err
 		}
-		return nativeImage(nested)
+		image, _, err := bestImage(nested, platform)
+		return image, err
 	}
-	return nil, errNoPlatform
-}
-
-// selectBase selects the image in a list that suits a platform best, by the same rules as Docker.
-func selectBase(list v1.ImageIndex, platform platforms.Platform) (*pulled, error) {
-	all, err := list.IndexManifest()
+	image, err := list.Image(d.Digest)
 	if err != nil {
 		return nil, err
 	}
-	matcher := platforms.Only(platform)
-	var best *v1.Descriptor
-	for _, d := range all.Manifests {
-		fits := d.Platform == nil || matcher.Match(listedPlatform(d))
-		if fits && (best == nil || matcher.Less(listedPlatform(d), listedPlatform(*best))) {
-			best = &d
-		}
-	}
-	if best == nil {
-		return nil, api.Errorf(api.CodeInvalid, "it is not published for %s; use another image or tag",
-			platforms.Format(platform))
-	}
-	if best.MediaType.IsIndex() {
-		if list, err = list.ImageIndex(best.Digest); err != nil {
-			return nil, err
-		}
-		return selectBase(list, platform)
-	}
-	image, err := list.Image(best.Digest)
-	if err != nil {
-		return nil, err
-	}
-	return singleImage(image)
+	return image, checkManifest(image)
 }
 
 func listedPlatform(d v1.Descriptor) platforms.Platform {
@@ -116,31 +122,22 @@ func listedPlatform(d v1.Descriptor) platforms.Platform {
 	return platforms.Platform{OS: p.OS, Architecture: p.Architecture, Variant: p.Variant}
 }
 
-// selectFromList selects the images for the platforms from a list; nil if it has none.
-func selectFromList(list v1.ImageIndex, platforms []string) (*pulled, error) {
-	all, err := list.IndexManifest()
-	if err != nil {
-		return nil, err
-	}
-	wanted := func(d v1.Descriptor) bool {
-		return d.MediaType.IsImage() && d.Platform != nil && slices.Contains(platforms,
-			d.Platform.OS+"/"+d.Platform.Architecture)
-	}
+// selectFromList selects the best image for each platform that a list names; nil if it names none of them.
+func selectFromList(list v1.ImageIndex, names []string) (*pulled, error) {
 	p := &pulled{}
-	for _, d := range all.Manifests {
-		if !wanted(d) {
+	chosen := map[v1.Hash]bool{}
+	for _, name := range names {
+		system, architecture, _ := strings.Cut(name, "/")
+		image, d, err := bestImage(list, platforms.Platform{OS: system, Architecture: architecture})
+		if errors.Is(err, errNoPlatform) || errors.Is(err, errNotImage) {
 			continue
 		}
-		image, err := list.Image(d.Digest)
 		if err != nil {
 			return nil, err
 		}
-		if err := checkManifest(image); err != nil {
-			return nil, err
-		}
-		p.images = append(p.images, image)
-		if name := d.Platform.OS + "/" + d.Platform.Architecture; !slices.Contains(p.platforms, name) {
-			p.image, p.platforms = image, append(p.platforms, name)
+		if d.MediaType.IsImage() && listedPlatform(d).Architecture == architecture {
+			chosen[d.Digest] = true
+			p.image, p.images, p.platforms = image, append(p.images, image), append(p.platforms, name)
 		}
 	}
 	switch len(p.platforms) {
@@ -149,7 +146,7 @@ func selectFromList(list v1.ImageIndex, platforms []string) (*pulled, error) {
 	case 1:
 		return singleImage(p.image)
 	}
-	p.list = mutate.RemoveManifests(list, func(d v1.Descriptor) bool { return !wanted(d) })
+	p.list = mutate.RemoveManifests(list, func(d v1.Descriptor) bool { return !chosen[d.Digest] })
 	p.tagged = p.list
 	return p, nil
 }

@@ -28,12 +28,15 @@ type puller struct {
 	dir            string        // for layers that are being downloaded
 	silence        time.Duration // see silenceMax
 	backoff        time.Duration // before the first retry
+	patience       time.Duration // see confirmMax
 
 	downloading sync.Mutex // one image at a time, so that common layers are downloaded once
 
 	mu sync.Mutex
 
 	done []api.Pull
+
+	silent sync.Map // has the registries that did not confirm a tag in time
 }
 
 // pullsMax limits how many pulls one build records in the rack's state.
@@ -43,7 +46,10 @@ const pullsMax = 100
 func (b *Builder) newPuller(job *Job) (*puller, func()) {
 	upstream := upstreamTransport(stepnet.Egress{Deny: b.config.Deny, Local: net.InterfaceAddrs}, b.config.Roots)
 	p := &puller{job: job, rack: b.rack.Transport, upstream: upstream, dir: b.config.sourceDir(),
-		silence: silenceMax, backoff: time.Second}
+		silence: silenceMax, backoff: time.Second, patience: confirmMax}
+	if b.config.Transport != nil {
+		p.rack, p.upstream = b.config.Transport, b.config.Transport
+	}
 	return p, upstream.CloseIdleConnections
 }
 
@@ -53,7 +59,8 @@ type wanted struct {
 	logins []api.RegistryLogin
 	// base is the platform that a Dockerfile needs. If it is nil, the image is for the rack's platforms.
 	base *platforms.Platform
-	// fallback allows the last known digest while the registry is unavailable.
+	// fallback allows an image that may be out of date: that of a mirror, or the last known one while the registry is
+	// unavailable.
 	fallback bool
 }
 
@@ -125,7 +132,7 @@ func (p *puller) pull(ctx context.Context, w wanted) (api.Image, error) {
 		p.job.Log("stdout", fmt.Sprintf("%s has changed from %.19s to %.19s", w.ref, earlier[0].Origin, got.Origin))
 	}
 	pull := p.record(w)
-	pull.Origin, pull.Image, pull.Public = got.Origin, got.Image, got.Public
+	pull.Origin, pull.Image, pull.Public, pull.Unconfirmed = got.Origin, got.Image, got.Public, got.Unconfirmed
 	p.remember(pull)
 	return pull.Image, nil
 }
@@ -149,13 +156,28 @@ func (p *puller) resolve(ctx context.Context, w wanted) (*api.Pull, error) {
 	if got, err := p.fromPushed(ctx, w); got != nil || err != nil {
 		return got, err
 	}
-	if mirror := mirrorOf(w.ref, p.job.Build.Pulls.Mirrors); mirror != nil {
-		got, err := p.fromRegistry(ctx, w, mirror)
-		if !isRegistryError(err) || ctx.Err() != nil {
-			return got, err
-		}
-		p.warn("the mirror cannot provide %s, so its own registry is asked: %v", w.ref, err)
+	mirror := mirrorOf(w.ref, p.job.Build.Pulls.Mirrors)
+	if mirror == nil {
+		return p.fromRegistry(ctx, w, w.ref)
 	}
+	if _, isTag := w.ref.(name.Tag); isTag && !w.fallback {
+		return p.currentThroughMirror(ctx, w, mirror)
+	}
+	return p.fromMirror(ctx, w, mirror)
+}
+
+// fromMirror gets an image from a mirror, where it has the name mirror, or else from its own registry.
+func (p *puller) fromMirror(ctx context.Context, w wanted, mirror name.Reference) (*api.Pull, error) {
+	got, err := p.fromRegistry(ctx, w, mirror)
+	if !isRegistryError(err) || ctx.Err() != nil {
+		return got, err
+	}
+	return p.withoutMirror(ctx, w, err)
+}
+
+// withoutMirror gets an image from its own registry, after its mirror has failed with an error.
+func (p *puller) withoutMirror(ctx context.Context, w wanted, failure error) (*api.Pull, error) {
+	p.warn("the mirror cannot provide %s, so its own registry is asked: %v", w.ref, failure)
 	return p.fromRegistry(ctx, w, w.ref)
 }
 
@@ -207,14 +229,10 @@ func (p *puller) fromRegistry(ctx context.Context, w wanted, ref name.Reference)
 
 // choose selects the platforms that a request needs.
 func (p *puller) choose(w wanted, d *remote.Descriptor) (*pulled, error) {
-	if w.base == nil || !d.MediaType.IsIndex() {
-		return selectPlatforms(d, p.job.Build.Platforms)
+	if w.base != nil {
+		return selectPlatforms(d, nil, *w.base)
 	}
-	list, err := d.ImageIndex()
-	if err != nil {
-		return nil, err
-	}
-	return selectBase(list, *w.base)
+	return selectPlatforms(d, p.job.Build.Platforms, platforms.Platform{OS: "linux", Architecture: goruntime.GOARCH})
 }
 
 func (p *puller) warn(format string, args ...any) {

@@ -82,9 +82,12 @@ func explainPull(what string, err error) *api.Error {
 		return api.Errorf(explained.Code, "%s: %w", what, err)
 	case errors.Is(err, errNotInRack):
 		return api.Errorf(api.CodeInvalid, "%s %w", what, err)
-	case errors.Is(err, errNoPlatform), errors.Is(err, remote.ErrSchema1):
+	case errors.Is(err, remote.ErrSchema1):
 		return api.Errorf(api.CodeInvalid, "%s cannot run on linux/%s: %w", what, goruntime.GOARCH, err)
-	case tooLarge, errors.Is(err, errWrongContent):
+	case tooLarge:
+		return api.Errorf(api.CodeInvalid, "%s is broken: its manifest, or another answer of its registry, is larger "+
+			"than the limit of %s", what, api.Bytes(documentMax))
+	case errors.Is(err, errWrongContent):
 		return api.Errorf(api.CodeInvalid, "%s is broken: its registry does not deliver what it promises: %w", what, err)
 	case isForeign:
 		return foreign.explain(what)
@@ -111,7 +114,7 @@ func (e *registryError) explain(what string) *api.Error {
 		return api.Errorf(api.CodeUnavailable, "%s: %s cannot be reached: %w; check the image's name and the node's "+
 			"network, and try again", what, e.server, e)
 	default:
-		return api.Errorf(api.CodeUnavailable, "%s: %s answers with status %d: %w; try again later, or set "+
-			"registry_mirrors in the rack file", what, e.server, status, e)
+		return api.Errorf(api.CodeUnavailable, "%s: %s answers with status %d: %w; try again later",
+			what, e.server, status, e)
 	}
 }

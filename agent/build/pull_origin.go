@@ -34,8 +34,10 @@ const (
 // origin is an image in a registry outside the rack.
 type origin struct {
 	ref   name.Reference
-	login api.RegistryLogin // empty if the build has none for the registry
-	auth  authn.Authenticator
+	login api.RegistryLogin   // empty if the build has none for the registry
+	auth  authn.Authenticator // nil until the login is exchanged
+	// exchange is Job.Exchange.
+	exchange func(ctx context.Context, server string) (api.RegistryLogin, error)
 	// authorized adds tokens to the requests of plain, and renews them. It is set by connect.
 	plain, authorized http.RoundTripper
 }
@@ -43,10 +45,17 @@ type origin struct {
 func (p *puller) newOrigin(ref name.Reference, logins []api.RegistryLogin) *origin {
 	external := externalTransport{limitedTransport{p.upstream, p.silence}, logins}
 	login, auth := external.login(ref.Context().RegistryStr())
-	return &origin{ref: ref, login: login, auth: auth, plain: external}
+	return &origin{ref: ref, login: login, auth: auth, exchange: p.job.Exchange, plain: external}
 }
 
 func (o *origin) connect(ctx context.Context) (err error) {
+	if o.auth == nil {
+		temporary, err := o.exchange(ctx, o.login.Server)
+		if err != nil {
+			return err
+		}
+		o.auth = &authn.Basic{Username: temporary.Username, Password: temporary.Password}
+	}
 	scopes := []string{o.ref.Scope(transport.PullScope)}
 	o.authorized, err = transport.NewWithContext(ctx, o.ref.Context().Registry, o.auth, o.plain, scopes)
 	return err

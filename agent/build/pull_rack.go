@@ -80,6 +80,7 @@ func (p *puller) reuse(ctx context.Context, w wanted, earlier []api.Pull) (*api.
 				return nil, err
 			}
 		}
+		pull.Unconfirmed = false // that was about the earlier build
 		return &pull, nil
 	}
 	return nil, nil

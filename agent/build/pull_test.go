@@ -1,6 +1,7 @@
 package build
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"fmt"
@@ -57,7 +58,10 @@ type pullTest struct {
 	*internet.Registry
 	t              *testing.T
 	rack, upstream http.RoundTripper
+	roots          *x509.CertPool // of upstream
 	silence        time.Duration
+	patience       time.Duration
+	exchange       func(context.Context, string) (api.RegistryLogin, error)
 	build          api.BuildAssignment
 	known          []api.Pull
 	log            string // of the last pull
@@ -79,7 +83,7 @@ func newPullTest(t *testing.T) *pullTest {
 		return new(net.Dialer).DialContext(ctx, network, addr)
 	}}
 	t.Cleanup(rack.CloseIdleConnections)
-	return &pullTest{Registry: r, t: t, rack: rack, upstream: outside, silence: silenceMax}
+	return &pullTest{Registry: r, t: t, rack: rack, upstream: outside, roots: roots, silence: silenceMax}
 }
 
 func valueOf[T any](value T, err error) T {
@@ -95,7 +99,7 @@ func someImage() v1.Image { return valueOf(random.Image(layerSize, 1)) }
 func (x *pullTest) pull(app api.AppName, use, image string) (got api.Image, err error) {
 	var mu sync.Mutex
 	x.log = ""
-	job := &Job{App: app, Build: x.build, Log: func(_, text string) {
+	job := &Job{App: app, Build: x.build, Exchange: x.exchange, Log: func(_, text string) {
 		mu.Lock()
 		defer mu.Unlock()
 		x.log += text + "\n"
@@ -113,7 +117,8 @@ func (x *pullTest) pull(app api.AppName, use, image string) (got api.Image, err 
 	if use == "database" {
 		job.Build.Services[0].Resource = "postgres"
 	}
-	job.puller = &puller{job: job, rack: x.rack, upstream: x.upstream, dir: x.t.TempDir(), silence: x.silence}
+	job.puller = &puller{job: job, rack: x.rack, upstream: x.upstream, dir: x.t.TempDir(), silence: x.silence,
+		patience: cmp.Or(x.patience, time.Minute)}
 	if use == "FROM" {
 		got, err = job.puller.base(x.t.Context(), baseRequest{image, platforms.DefaultSpec()})
 	} else {

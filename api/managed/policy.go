@@ -52,7 +52,8 @@ func LeastPolicyIn(region string) Policy {
 	all := []Statement{allow("SlipwayLooks", []string{
 		"autoscaling:DescribeAutoScalingGroups", "autoscaling:DescribeLifecycleHooks",
 		"autoscaling:DescribeScalingActivities", "ec2:DescribeNetworkInterfaces", "ec2:DescribeSecurityGroups",
-		"ec2:DescribeSubnets", "elasticache:DescribeCacheClusters", "elasticache:DescribeReplicationGroups",
+		"ec2:DescribeSubnets", "ecr:GetAuthorizationToken",
+		"elasticache:DescribeCacheClusters", "elasticache:DescribeReplicationGroups",
 		"elasticfilesystem:DescribeBackupPolicy", "elasticfilesystem:DescribeFileSystems",
 		"elasticfilesystem:DescribeMountTargets",
 		"elasticloadbalancing:DescribeTargetGroups", "elasticloadbalancing:DescribeTargetHealth",

@@ -1639,6 +1639,110 @@ func (x *Chunk) GetData() []byte {
 	return nil
 }
 
+type RegistryLoginRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Process       string                 `protobuf:"bytes,1,opt,name=process,proto3" json:"process,omitempty"` // of the build
+	Server        string                 `protobuf:"bytes,2,opt,name=server,proto3" json:"server,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RegistryLoginRequest) Reset() {
+	*x = RegistryLoginRequest{}
+	mi := &file_agent_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RegistryLoginRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RegistryLoginRequest) ProtoMessage() {}
+
+func (x *RegistryLoginRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RegistryLoginRequest.ProtoReflect.Descriptor instead.
+func (*RegistryLoginRequest) Descriptor() ([]byte, []int) {
+	return file_agent_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *RegistryLoginRequest) GetProcess() string {
+	if x != nil {
+		return x.Process
+	}
+	return ""
+}
+
+func (x *RegistryLoginRequest) GetServer() string {
+	if x != nil {
+		return x.Server
+	}
+	return ""
+}
+
+type RegistryLoginReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Username      string                 `protobuf:"bytes,1,opt,name=username,proto3" json:"username,omitempty"`
+	Password      string                 `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RegistryLoginReply) Reset() {
+	*x = RegistryLoginReply{}
+	mi := &file_agent_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RegistryLoginReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RegistryLoginReply) ProtoMessage() {}
+
+func (x *RegistryLoginReply) ProtoReflect() protoreflect.Message {
+	mi := &file_agent_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RegistryLoginReply.ProtoReflect.Descriptor instead.
+func (*RegistryLoginReply) Descriptor() ([]byte, []int) {
+	return file_agent_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *RegistryLoginReply) GetUsername() string {
+	if x != nil {
+		return x.Username
+	}
+	return ""
+}
+
+func (x *RegistryLoginReply) GetPassword() string {
+	if x != nil {
+		return x.Password
+	}
+	return ""
+}
+
 type IssueCertificateRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Host          []string               `protobuf:"bytes,1,rep,name=host,proto3" json:"host,omitempty"`
@@ -1648,7 +1752,7 @@ type IssueCertificateRequest struct {
 
 func (x *IssueCertificateRequest) Reset() {
 	*x = IssueCertificateRequest{}
-	mi := &file_agent_proto_msgTypes[23]
+	mi := &file_agent_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1660,7 +1764,7 @@ func (x *IssueCertificateRequest) String() string {
 func (*IssueCertificateRequest) ProtoMessage() {}
 
 func (x *IssueCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[23]
+	mi := &file_agent_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1673,7 +1777,7 @@ func (x *IssueCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueCertificateRequest.ProtoReflect.Descriptor instead.
 func (*IssueCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{23}
+	return file_agent_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *IssueCertificateRequest) GetHost() []string {
@@ -1692,7 +1796,7 @@ type GetCertificateRequest struct {
 
 func (x *GetCertificateRequest) Reset() {
 	*x = GetCertificateRequest{}
-	mi := &file_agent_proto_msgTypes[24]
+	mi := &file_agent_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1704,7 +1808,7 @@ func (x *GetCertificateRequest) String() string {
 func (*GetCertificateRequest) ProtoMessage() {}
 
 func (x *GetCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[24]
+	mi := &file_agent_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1717,7 +1821,7 @@ func (x *GetCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCertificateRequest.ProtoReflect.Descriptor instead.
 func (*GetCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{24}
+	return file_agent_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *GetCertificateRequest) GetId() string {
@@ -1736,7 +1840,7 @@ type IssueCertificateReply struct {
 
 func (x *IssueCertificateReply) Reset() {
 	*x = IssueCertificateReply{}
-	mi := &file_agent_proto_msgTypes[25]
+	mi := &file_agent_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1748,7 +1852,7 @@ func (x *IssueCertificateReply) String() string {
 func (*IssueCertificateReply) ProtoMessage() {}
 
 func (x *IssueCertificateReply) ProtoReflect() protoreflect.Message {
-	mi := &file_agent_proto_msgTypes[25]
+	mi := &file_agent_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1761,7 +1865,7 @@ func (x *IssueCertificateReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueCertificateReply.ProtoReflect.Descriptor instead.
 func (*IssueCertificateReply) Descriptor() ([]byte, []int) {
-	return file_agent_proto_rawDescGZIP(), []int{25}
+	return file_agent_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *IssueCertificateReply) GetPem() []byte {
@@ -1887,18 +1991,25 @@ const file_agent_proto_rawDesc = "" +
 	"\x12FetchSourceRequest\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\tR\x06digest\"\x1b\n" +
 	"\x05Chunk\x12\x12\n" +
-	"\x04data\x18\x01 \x01(\fR\x04data\"-\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data\"H\n" +
+	"\x14RegistryLoginRequest\x12\x18\n" +
+	"\aprocess\x18\x01 \x01(\tR\aprocess\x12\x16\n" +
+	"\x06server\x18\x02 \x01(\tR\x06server\"L\n" +
+	"\x12RegistryLoginReply\x12\x1a\n" +
+	"\busername\x18\x01 \x01(\tR\busername\x12\x1a\n" +
+	"\bpassword\x18\x02 \x01(\tR\bpassword\"-\n" +
 	"\x17IssueCertificateRequest\x12\x12\n" +
 	"\x04host\x18\x01 \x03(\tR\x04host\"'\n" +
 	"\x15GetCertificateRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\")\n" +
 	"\x15IssueCertificateReply\x12\x10\n" +
-	"\x03pem\x18\x01 \x01(\fR\x03pem2\xc9\x04\n" +
+	"\x03pem\x18\x01 \x01(\fR\x03pem2\x9f\x05\n" +
 	"\x06Agents\x12B\n" +
 	"\bRegister\x12\x1b.slipway.v1.RegisterRequest\x1a\x19.slipway.v1.RegisterReply\x12A\n" +
 	"\x06Attach\x12\x18.slipway.v1.AgentMessage\x1a\x19.slipway.v1.ServerMessage(\x010\x01\x122\n" +
 	"\x06Tunnel\x12\x11.slipway.v1.Frame\x1a\x11.slipway.v1.Frame(\x010\x01\x12B\n" +
-	"\vFetchSource\x12\x1e.slipway.v1.FetchSourceRequest\x1a\x11.slipway.v1.Chunk0\x01\x12Z\n" +
+	"\vFetchSource\x12\x1e.slipway.v1.FetchSourceRequest\x1a\x11.slipway.v1.Chunk0\x01\x12T\n" +
+	"\x10GetRegistryLogin\x12 .slipway.v1.RegistryLoginRequest\x1a\x1e.slipway.v1.RegistryLoginReply\x12Z\n" +
 	"\x10IssueCertificate\x12#.slipway.v1.IssueCertificateRequest\x1a!.slipway.v1.IssueCertificateReply\x12V\n" +
 	"\x0eGetCertificate\x12!.slipway.v1.GetCertificateRequest\x1a!.slipway.v1.IssueCertificateReply\x12B\n" +
 	"\bShutDown\x12\x1b.slipway.v1.ShutDownRequest\x1a\x19.slipway.v1.ShutDownReply\x12H\n" +
@@ -1918,7 +2029,7 @@ func file_agent_proto_rawDescGZIP() []byte {
 }
 
 var file_agent_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_agent_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_agent_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_agent_proto_goTypes = []any{
 	(ShutDownRequest_Step)(0),       // 0: slipway.v1.ShutDownRequest.Step
 	(*RenewLeaseRequest)(nil),       // 1: slipway.v1.RenewLeaseRequest
@@ -1944,21 +2055,23 @@ var file_agent_proto_goTypes = []any{
 	(*ServerAddress)(nil),           // 21: slipway.v1.ServerAddress
 	(*FetchSourceRequest)(nil),      // 22: slipway.v1.FetchSourceRequest
 	(*Chunk)(nil),                   // 23: slipway.v1.Chunk
-	(*IssueCertificateRequest)(nil), // 24: slipway.v1.IssueCertificateRequest
-	(*GetCertificateRequest)(nil),   // 25: slipway.v1.GetCertificateRequest
-	(*IssueCertificateReply)(nil),   // 26: slipway.v1.IssueCertificateReply
-	nil,                             // 27: slipway.v1.Statuses.ProcessEntry
-	(*Open)(nil),                    // 28: slipway.v1.Open
-	(*Frame)(nil),                   // 29: slipway.v1.Frame
+	(*RegistryLoginRequest)(nil),    // 24: slipway.v1.RegistryLoginRequest
+	(*RegistryLoginReply)(nil),      // 25: slipway.v1.RegistryLoginReply
+	(*IssueCertificateRequest)(nil), // 26: slipway.v1.IssueCertificateRequest
+	(*GetCertificateRequest)(nil),   // 27: slipway.v1.GetCertificateRequest
+	(*IssueCertificateReply)(nil),   // 28: slipway.v1.IssueCertificateReply
+	nil,                             // 29: slipway.v1.Statuses.ProcessEntry
+	(*Open)(nil),                    // 30: slipway.v1.Open
+	(*Frame)(nil),                   // 31: slipway.v1.Frame
 }
 var file_agent_proto_depIdxs = []int32{
 	0,  // 0: slipway.v1.ShutDownRequest.step:type_name -> slipway.v1.ShutDownRequest.Step
 	8,  // 1: slipway.v1.AgentMessage.statuses:type_name -> slipway.v1.Statuses
 	10, // 2: slipway.v1.AgentMessage.upcoming:type_name -> slipway.v1.Upcoming
-	27, // 3: slipway.v1.Statuses.process:type_name -> slipway.v1.Statuses.ProcessEntry
+	29, // 3: slipway.v1.Statuses.process:type_name -> slipway.v1.Statuses.ProcessEntry
 	11, // 4: slipway.v1.ServerMessage.assignments:type_name -> slipway.v1.AssignmentSet
 	12, // 5: slipway.v1.ServerMessage.routes:type_name -> slipway.v1.Routes
-	28, // 6: slipway.v1.ServerMessage.open:type_name -> slipway.v1.Open
+	30, // 6: slipway.v1.ServerMessage.open:type_name -> slipway.v1.Open
 	13, // 7: slipway.v1.ServerMessage.names:type_name -> slipway.v1.Names
 	15, // 8: slipway.v1.ServerMessage.peers:type_name -> slipway.v1.Peers
 	19, // 9: slipway.v1.ServerMessage.servers:type_name -> slipway.v1.Servers
@@ -1971,22 +2084,24 @@ var file_agent_proto_depIdxs = []int32{
 	21, // 16: slipway.v1.Servers.server:type_name -> slipway.v1.ServerAddress
 	5,  // 17: slipway.v1.Agents.Register:input_type -> slipway.v1.RegisterRequest
 	7,  // 18: slipway.v1.Agents.Attach:input_type -> slipway.v1.AgentMessage
-	29, // 19: slipway.v1.Agents.Tunnel:input_type -> slipway.v1.Frame
+	31, // 19: slipway.v1.Agents.Tunnel:input_type -> slipway.v1.Frame
 	22, // 20: slipway.v1.Agents.FetchSource:input_type -> slipway.v1.FetchSourceRequest
-	24, // 21: slipway.v1.Agents.IssueCertificate:input_type -> slipway.v1.IssueCertificateRequest
-	25, // 22: slipway.v1.Agents.GetCertificate:input_type -> slipway.v1.GetCertificateRequest
-	3,  // 23: slipway.v1.Agents.ShutDown:input_type -> slipway.v1.ShutDownRequest
-	1,  // 24: slipway.v1.Agents.RenewLease:input_type -> slipway.v1.RenewLeaseRequest
-	6,  // 25: slipway.v1.Agents.Register:output_type -> slipway.v1.RegisterReply
-	9,  // 26: slipway.v1.Agents.Attach:output_type -> slipway.v1.ServerMessage
-	29, // 27: slipway.v1.Agents.Tunnel:output_type -> slipway.v1.Frame
-	23, // 28: slipway.v1.Agents.FetchSource:output_type -> slipway.v1.Chunk
-	26, // 29: slipway.v1.Agents.IssueCertificate:output_type -> slipway.v1.IssueCertificateReply
-	26, // 30: slipway.v1.Agents.GetCertificate:output_type -> slipway.v1.IssueCertificateReply
-	4,  // 31: slipway.v1.Agents.ShutDown:output_type -> slipway.v1.ShutDownReply
-	2,  // 32: slipway.v1.Agents.RenewLease:output_type -> slipway.v1.RenewLeaseReply
-	25, // [25:33] is the sub-list for method output_type
-	17, // [17:25] is the sub-list for method input_type
+	24, // 21: slipway.v1.Agents.GetRegistryLogin:input_type -> slipway.v1.RegistryLoginRequest
+	26, // 22: slipway.v1.Agents.IssueCertificate:input_type -> slipway.v1.IssueCertificateRequest
+	27, // 23: slipway.v1.Agents.GetCertificate:input_type -> slipway.v1.GetCertificateRequest
+	3,  // 24: slipway.v1.Agents.ShutDown:input_type -> slipway.v1.ShutDownRequest
+	1,  // 25: slipway.v1.Agents.RenewLease:input_type -> slipway.v1.RenewLeaseRequest
+	6,  // 26: slipway.v1.Agents.Register:output_type -> slipway.v1.RegisterReply
+	9,  // 27: slipway.v1.Agents.Attach:output_type -> slipway.v1.ServerMessage
+	31, // 28: slipway.v1.Agents.Tunnel:output_type -> slipway.v1.Frame
+	23, // 29: slipway.v1.Agents.FetchSource:output_type -> slipway.v1.Chunk
+	25, // 30: slipway.v1.Agents.GetRegistryLogin:output_type -> slipway.v1.RegistryLoginReply
+	28, // 31: slipway.v1.Agents.IssueCertificate:output_type -> slipway.v1.IssueCertificateReply
+	28, // 32: slipway.v1.Agents.GetCertificate:output_type -> slipway.v1.IssueCertificateReply
+	4,  // 33: slipway.v1.Agents.ShutDown:output_type -> slipway.v1.ShutDownReply
+	2,  // 34: slipway.v1.Agents.RenewLease:output_type -> slipway.v1.RenewLeaseReply
+	26, // [26:35] is the sub-list for method output_type
+	17, // [17:26] is the sub-list for method input_type
 	17, // [17:17] is the sub-list for extension type_name
 	17, // [17:17] is the sub-list for extension extendee
 	0,  // [0:17] is the sub-list for field type_name
@@ -2022,7 +2137,7 @@ func file_agent_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_agent_proto_rawDesc), len(file_agent_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   27,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

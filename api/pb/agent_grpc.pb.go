@@ -25,6 +25,7 @@ const (
 	Agents_Attach_FullMethodName           = "/slipway.v1.Agents/Attach"
 	Agents_Tunnel_FullMethodName           = "/slipway.v1.Agents/Tunnel"
 	Agents_FetchSource_FullMethodName      = "/slipway.v1.Agents/FetchSource"
+	Agents_GetRegistryLogin_FullMethodName = "/slipway.v1.Agents/GetRegistryLogin"
 	Agents_IssueCertificate_FullMethodName = "/slipway.v1.Agents/IssueCertificate"
 	Agents_GetCertificate_FullMethodName   = "/slipway.v1.Agents/GetCertificate"
 	Agents_ShutDown_FullMethodName         = "/slipway.v1.Agents/ShutDown"
@@ -43,6 +44,8 @@ type AgentsClient interface {
 	Tunnel(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[Frame, Frame], error)
 	// FetchSource streams an uploaded source to a node that builds it.
 	FetchSource(ctx context.Context, in *FetchSourceRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[Chunk], error)
+	// GetRegistryLogin returns a temporary password for a registry to the node that runs a build.
+	GetRegistryLogin(ctx context.Context, in *RegistryLoginRequest, opts ...grpc.CallOption) (*RegistryLoginReply, error)
 	// IssueCertificate signs a certificate for hosts that the route table leads to; with no host, for the rack's domain.
 	IssueCertificate(ctx context.Context, in *IssueCertificateRequest, opts ...grpc.CallOption) (*IssueCertificateReply, error)
 	// GetCertificate returns a certificate of the route table, with its key.
@@ -116,6 +119,16 @@ func (c *agentsClient) FetchSource(ctx context.Context, in *FetchSourceRequest, 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Agents_FetchSourceClient = grpc.ServerStreamingClient[Chunk]
 
+func (c *agentsClient) GetRegistryLogin(ctx context.Context, in *RegistryLoginRequest, opts ...grpc.CallOption) (*RegistryLoginReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RegistryLoginReply)
+	err := c.cc.Invoke(ctx, Agents_GetRegistryLogin_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *agentsClient) IssueCertificate(ctx context.Context, in *IssueCertificateRequest, opts ...grpc.CallOption) (*IssueCertificateReply, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(IssueCertificateReply)
@@ -168,6 +181,8 @@ type AgentsServer interface {
 	Tunnel(grpc.BidiStreamingServer[Frame, Frame]) error
 	// FetchSource streams an uploaded source to a node that builds it.
 	FetchSource(*FetchSourceRequest, grpc.ServerStreamingServer[Chunk]) error
+	// GetRegistryLogin returns a temporary password for a registry to the node that runs a build.
+	GetRegistryLogin(context.Context, *RegistryLoginRequest) (*RegistryLoginReply, error)
 	// IssueCertificate signs a certificate for hosts that the route table leads to; with no host, for the rack's domain.
 	IssueCertificate(context.Context, *IssueCertificateRequest) (*IssueCertificateReply, error)
 	// GetCertificate returns a certificate of the route table, with its key.
@@ -197,6 +212,9 @@ func (UnimplementedAgentsServer) Tunnel(grpc.BidiStreamingServer[Frame, Frame]) 
 }
 func (UnimplementedAgentsServer) FetchSource(*FetchSourceRequest, grpc.ServerStreamingServer[Chunk]) error {
 	return status.Error(codes.Unimplemented, "method FetchSource not implemented")
+}
+func (UnimplementedAgentsServer) GetRegistryLogin(context.Context, *RegistryLoginRequest) (*RegistryLoginReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetRegistryLogin not implemented")
 }
 func (UnimplementedAgentsServer) IssueCertificate(context.Context, *IssueCertificateRequest) (*IssueCertificateReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method IssueCertificate not implemented")
@@ -273,6 +291,24 @@ func _Agents_FetchSource_Handler(srv interface{}, stream grpc.ServerStream) erro
 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Agents_FetchSourceServer = grpc.ServerStreamingServer[Chunk]
+
+func _Agents_GetRegistryLogin_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RegistryLoginRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AgentsServer).GetRegistryLogin(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Agents_GetRegistryLogin_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AgentsServer).GetRegistryLogin(ctx, req.(*RegistryLoginRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
 
 func _Agents_IssueCertificate_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(IssueCertificateRequest)
@@ -356,6 +392,10 @@ var Agents_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Register",
 			Handler:    _Agents_Register_Handler,
+		},
+		{
+			MethodName: "GetRegistryLogin",
+			Handler:    _Agents_GetRegistryLogin_Handler,
 		},
 		{
 			MethodName: "IssueCertificate",

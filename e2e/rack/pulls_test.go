@@ -130,7 +130,7 @@ func onlyDeploymentsFollowTags(t *testing.T, r *rack, registry *upstream.Registr
 	writeFile(t, file, fmt.Sprintf("version: 1\nsettings:\n  registry_mirrors: {%q: %q}\n", registry.Addr, registry.Addr+"/cache"))
 	r.Must("rack", "apply", file)
 	r.Must(deploy...)
-	r.answers("site", "/", "from the mirror")
+	r.answers("site", "/", "new code") // the image's own registry says which image the tag names
 }
 
 // TestBenchPulls counts what deployments request from a registry. The rows go to the file in SLIPWAY_BENCH_PULLS.

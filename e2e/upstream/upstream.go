@@ -59,7 +59,21 @@ type Counts struct{ Requests, Pulls, Blobs, Bytes int64 }
 // Start serves a registry on l until the test ends.
 func Start(t *testing.T, l net.Listener) *Registry {
 	t.Helper()
-	r := &Registry{Addr: l.Addr().String(), backend: StartPlain(t)}
+	return serve(t, l, StartPlain(t))
+}
+
+// StartMirror serves docker-registry on l as a pull-through cache of r.
+func (r *Registry) StartMirror(t *testing.T, l net.Listener) *Registry {
+	t.Helper()
+	ca := filepath.Join(t.TempDir(), "ca.pem")
+	if err := os.WriteFile(ca, r.CA, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return serve(t, l, startBackend(t, fmt.Sprintf("proxy: {remoteurl: %q}\n", "https://"+r.Addr), "SSL_CERT_FILE="+ca))
+}
+
+func serve(t *testing.T, l net.Listener, backend string) *Registry {
+	r := &Registry{Addr: l.Addr().String(), backend: backend}
 	r.proxy = httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: r.backend})
 	cert, ca := Certificate(t, &x509.Certificate{IPAddresses: []net.IP{l.Addr().(*net.TCPAddr).IP}})
 	r.CA = ca
@@ -76,6 +90,12 @@ func Start(t *testing.T, l net.Listener) *Registry {
 // StartPlain runs docker-registry without the proxy and without TLS, and returns its address.
 func StartPlain(t *testing.T) (addr string) {
 	t.Helper()
+	return startBackend(t, "")
+}
+
+// startBackend runs docker-registry with more settings and environment variables.
+func startBackend(t *testing.T, settings string, env ...string) (addr string) {
+	t.Helper()
 	need.Program(t, "docker-registry")
 	free, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -87,10 +107,11 @@ func StartPlain(t *testing.T) (addr string) {
 	file := filepath.Join(dir, "config.yml")
 	config := fmt.Sprintf(
 		"version: 0.1\nstorage: {filesystem: {rootdirectory: %q}}\nhttp: {addr: %q, relativeurls: true}\n", dir, addr)
-	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(config+settings), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(t.Context(), "docker-registry", "serve", file)
+	cmd.Env = append(os.Environ(), env...)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -17,6 +17,7 @@ func rules() map[string]calls.Rule {
 		agents + "IssueCertificate": node,
 		agents + "GetCertificate":   node,
 		agents + "FetchSource":      node,
+		agents + "GetRegistryLogin": node,
 		agents + "ShutDown":         node,
 		agents + "RenewLease":       node,
 

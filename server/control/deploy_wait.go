@@ -163,9 +163,9 @@ func progressAfterRollout(v *state.View, a *api.App, d *api.Deployment) (deployP
 
 func planWarnings(plan *api.DeploymentPlan) []string {
 	if !plan.Destructive() {
-		return nil
+		return plan.ImageWarnings()
 	}
-	return []string{"this deployment " + plan.Losses()}
+	return append([]string{"this deployment " + plan.Losses()}, plan.ImageWarnings()...)
 }
 
 func urlsOfRelease(v *state.View, id api.ReleaseID) map[api.ServiceName]string {

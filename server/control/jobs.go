@@ -183,6 +183,9 @@ func jobInfo(v *state.View, j *state.Job) api.JobInfo {
 	if b, ok := v.Build(j.Build); ok && j.Active() && buildWaitingReason(v, b) != "" {
 		info.Wait.Text = fmt.Sprintf("build %s waits for a node: %s", b.ID, buildWaitingReason(v, b))
 	}
+	if b, ok := v.Build(j.Build); ok && b.Options.Job == j.ID && b.Unconfirmed() {
+		info.Warnings = []string{"the job's image may be out of date, because only the mirror answered for its tag"}
+	}
 	return info
 }
 

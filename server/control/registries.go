@@ -31,14 +31,17 @@ func (s *Server) ListRegistries(ctx context.Context, _ *pb.ListRegistriesRequest
 // PutRegistry stores the login of a registry. It does not check the login; the next build does.
 func (s *Server) PutRegistry(ctx context.Context, r *pb.PutRegistryRequest) (*api.Registry, error) {
 	server, err := api.RegistryServer(r.GetServer())
-	if err == nil {
-		err = checkLogin(server, r.GetUsername(), r.GetPassword())
-	}
 	if err != nil {
 		return nil, err
 	}
+	login := api.RegistryLogin{Server: server, Username: r.GetUsername(), Password: r.GetPassword()}
+	if login.IsAWSRole() {
+		login.Password = "" // older CLIs and Convox's always send one
+	} else if err := checkLogin(server, login.Username, login.Password); err != nil {
+		return nil, err
+	}
 	record := state.Registry{Server: server, Username: r.GetUsername()}
-	if err := s.secrets.SealRegistry(&record, r.GetPassword()); err != nil {
+	if err := s.secrets.SealRegistry(&record, login.Password); err != nil {
 		return nil, err
 	}
 	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "registry", state.PutRegistry{Registry: record})

@@ -299,17 +299,8 @@ func buildAssignment(v *state.View, p *api.Process, a api.Assignment, open secre
 	a.Build = &api.BuildAssignment{ID: build.ID, Source: build.Source, Services: withCommit(build, args), Args: args,
 		Options: options, Platforms: api.Platforms(v.Nodes()), AppCreated: created, Fork: fork,
 		Pulls: releases.PullOptions(v, build)}
-	if fork { // strangers get no login to a registry
-		return a, nil
-	}
-	for r := range v.Registries() {
-		login, err := open.Registry(r)
-		if err != nil {
-			return a, err
-		}
-		a.Build.Registries = append(a.Build.Registries, login)
-	}
-	return a, nil
+	a.Build.Registries, err = assignedLogins(v, p, open)
+	return a, err
 }
 
 // withCommit returns the services of a build with the argument BUILD_GIT_SHA, unless the user sets it. It is not added

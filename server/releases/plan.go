@@ -92,6 +92,7 @@ func planService(v *state.View, running []*api.Release, next Candidate, spec *ap
 	if next.Release.Stopped {
 		return planned
 	}
+	planned.Unconfirmed = unconfirmed(v, running, next, spec)
 	runs, restarts := false, false
 	for _, r := range running {
 		old, ok := v.Spec(r.ID, spec.Name)
@@ -132,6 +133,20 @@ func planService(v *state.View, running []*api.Release, next Candidate, spec *ap
 		planned.Action = api.PlanKeep
 	}
 	return planned
+}
+
+// unconfirmed reports whether a deployment brings a build in which only a mirror vouched for an image of a service.
+func unconfirmed(v *state.View, running []*api.Release, next Candidate, spec *api.ServiceSpec) bool {
+	if next.Unbuilt || len(running) > 0 && running[0].Build == next.Release.Build {
+		return false
+	}
+	return slices.ContainsFunc(next.build(v).Pulls, func(p api.Pull) bool {
+		if !p.Unconfirmed {
+			return false
+		}
+		digests := next.digests(v, spec)
+		return slices.Contains(digests[:], p.Image.Digest)
+	})
 }
 
 // changedSettings names the settings that differ, except for the image and the variables.

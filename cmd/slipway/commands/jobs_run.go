@@ -237,6 +237,9 @@ func (s CLI) endJob(j api.JobInfo) error {
 	if err := s.Print(j, shell.Nothing); err != nil {
 		return err
 	}
+	for _, text := range j.Warnings {
+		fmt.Fprintf(s.Err, "WARNING: %s\n", shell.OneLine(text))
+	}
 	if j.Status == api.JobSucceeded {
 		fmt.Fprintf(s.Err, "job %s: %s\n", j.ID, taskCounts(j))
 		return nil

@@ -199,7 +199,7 @@ func clone(v *state.View, a *api.App, p *state.Proposal, ids *api.IDs, now time.
 		}
 	}
 	cmd.Trial.Images = fmt.Sprintf("%x", digests.Sum(nil))
-	if why := needless(v, p, &cmd.Trial); why != "" {
+	if why := needless(v, p, &cmd.Trial, b); why != "" {
 		return state.EndProposal{Proposal: p.Key(), Status: api.ProposalNeedless, Cause: why}
 	}
 	stem := strings.TrimRight(fmt.Sprintf("%.30s", a.Name), "-")
@@ -214,7 +214,10 @@ func clone(v *state.View, a *api.App, p *state.Proposal, ids *api.IDs, now time.
 
 // needless says why the images that were found get no trial; "" if they get one. By itself, the rack does not try again
 // what is broken or was rejected.
-func needless(v *state.View, p *state.Proposal, t *api.Trial) string {
+func needless(v *state.View, p *state.Proposal, t *api.Trial, fetch *api.Build) string {
+	if len(t.Services) == 0 && fetch.Unconfirmed() {
+		return "the app runs the mirror's images, which may be out of date, because only the mirror answered for their tags"
+	}
 	if len(t.Services) == 0 {
 		return "the app runs the newest images"
 	}
