@@ -332,6 +332,10 @@ var Mutants = []Mutant{
 		"state.AsChoosers(g.Choosers()...)", "state.AsChoosers(g.Choosers()[:0]...)",
 		Finder{"./e2e/bubble", "TestApprovalAtEveryEntrance"}},
 
+	// Images.
+	{"believe the mirror about a service's tag", "agent/build/pull.go", "isTag && !w.fallback {", "isTag && w.fallback {",
+		Finder{"./e2e/bubble", "TestCurrentImageAtEveryEntrance"}},
+
 	// Backups.
 	{"prove a backup that did not load", "server/data/backups/prove.go",
 		"Load(b.Type, source, into, nil); err != nil {",
