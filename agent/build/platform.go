@@ -30,8 +30,8 @@ type pulled struct {
 	platforms []string
 }
 
-// selectPlatforms selects the images for some platforms. If there is at most one, or a list has none of them, it selects
-// the image for the platform single.
+// selectPlatforms selects the images for some platforms. If there is at most one, or a list has none of them, it
+// selects the image for the platform single.
 func selectPlatforms(d *remote.Descriptor, several []string, single platforms.Platform) (*pulled, error) {
 	if !d.MediaType.IsIndex() {
 		image, err := d.Image()
@@ -77,8 +77,8 @@ func bestImage(list v1.ImageIndex, platform platforms.Platform) (v1.Image, v1.De
 	return nil, v1.Descriptor{}, err
 }
 
-// suitable returns the entries that may run on a platform, the best first: those that Docker accepts, in its order, then
-// those for newer processors of the architecture, and then those that name no platform.
+// suitable returns the entries that may run on a platform, the best first: those that Docker accepts, in its order,
+// then those for newer processors of the architecture, and then those that name no platform.
 func suitable(entries []v1.Descriptor, platform platforms.Platform) []v1.Descriptor {
 	platform = platforms.Normalize(platform)
 	matcher := platforms.Only(platform)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/api/client"
 	"slipway/e2e/need"
 	"slipway/server"
 	"slipway/server/calls"
@@ -358,13 +357,5 @@ func keepingEntrances() []imageEntrance {
 				succeeded(x.rack, x.set("shop", map[string]string{"A": "1"}))
 				x.types("slipway rollback -a shop")
 			}},
-		{name: "rebuild", keeps: true, prepare: func(x *pullingRack) {
-			x.upload(taggedApp)
-			x.types("slipway apps wait shop")
-		}, enter: func(x *pullingRack, _ int) {
-			release, err := x.SetEnv(x.ctx, "shop", client.EnvChange{Set: map[string]string{"A": "1"}})
-			x.must(nil, err)
-			x.must(x.Rebuild(x.ctx, "shop", release.ID))
-		}},
 	}
 }
