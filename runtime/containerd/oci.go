@@ -15,12 +15,9 @@ import (
 	"github.com/containerd/containerd/v2/defaults"
 
 	"slipway/api"
+	"slipway/internal/upstream"
 	"slipway/internal/userns"
 )
-
-// crunMinor is the oldest crun 1.x that has passed the test suite: that of Debian 13. Debian 12's 1.8 has not: it
-// cannot run hooks of CDI, and orphans of an exec outlive its time limit. scripts/deb.sh recommends the same version.
-const crunMinor = 21
 
 // ChooseRuntime returns Config.Runtime for a wish: "runc", "crun", the path of a crun, or "auto". That is crun if it is
 // installed and works on this machine, because it needs less time for a start. Otherwise it is runc.
@@ -38,8 +35,8 @@ func chooseRuntime(ctx context.Context, wish, cgroups string) (string, error) {
 	}
 	path, err := findCrun(ctx, wish, cgroups)
 	if err != nil {
-		return "", api.Errorf(api.CodeInvalid, "runtime %q: %w; choose auto, runc, or a crun from 1.%d on",
-			wish, err, crunMinor)
+		return "", api.Errorf(api.CodeInvalid, "runtime %q: %w; choose auto, runc, or a crun from %s on",
+			wish, err, upstream.CrunMin)
 	}
 	return path, nil
 }
@@ -61,7 +58,7 @@ func findCrun(ctx context.Context, name, cgroups string) (string, error) {
 	both, _ := os.ReadFile(filepath.Join(cgroups, "unified/cgroup.controllers")) // only in a hybrid layout
 	_, noV2 := os.Stat(filepath.Join(cgroups, "cgroup.controllers"))
 	switch both = bytes.TrimSpace(both); {
-	case major < 1 || major == 1 && minor < crunMinor:
+	case upstream.Older(fmt.Sprintf("%d.%d", major, minor), upstream.CrunMin):
 		return "", fmt.Errorf("version %d.%d is too old", major, minor)
 	case !bytes.Contains(out, []byte("+SECCOMP")): // it would ignore the profile
 		return "", fmt.Errorf("%s was built without seccomp", path)

@@ -5,19 +5,17 @@ import (
 	"path/filepath"
 	goruntime "runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"slipway/api"
 	"slipway/cmd/slipwayd/daemon"
+	"slipway/internal/upstream"
 )
 
 // The requirements for a machine. Sizes and times are for the smallest useful rack.
 const (
-	kernelMin     = "5.3"  // has pidfd_open; without it an agent would signal by PID
-	kernelAdvised = "5.10" // older ones have not been tested
-	filesAdvised  = 65536
+	filesAdvised = 65536
 
 	freeServerMin, freeServerAdvised = 1 * api.GiB, 10 * api.GiB
 	freeNodeMin, freeNodeAdvised     = 5 * api.GiB, 20 * api.GiB
@@ -33,8 +31,6 @@ const (
 	tripAdvised, tripMax          = 20 * time.Millisecond, 250 * time.Millisecond
 	tripNodeAdvised               = 150 * time.Millisecond
 	overlayHead, mtuMin, mtuUsual = 50, 656, 1500 // header of VXLAN; minimum of IPv4 plus that of WireGuard; Ethernet
-	containerdMin, runcMin        = "1.6", "1.1"
-	runcAdvised, nftMin           = "1.2.8", "0.9.3"
 	persistModules                = "echo %[1]s >/etc/modules-load.d/slipway-%[1]s.conf && modprobe %[1]s"
 	enableMemory, enableSwaps     = "cgroup_enable=memory", "swapaccount=1"
 )
@@ -84,28 +80,6 @@ func (f *findings) fail(check, object, fix, format string, args ...any) {
 		finding{Check: check, Object: object, Status: statusFailed, Message: fmt.Sprintf(format, args...), Fix: fix})
 }
 
-// older compares versions by their numbers. A version that cannot be parsed is not older.
-func older(version, than string) bool {
-	a, b := numbers(version), numbers(than)
-	return len(a) > 0 && slices.Compare(a, b) < 0
-}
-
-// numbers returns the leading numbers of a version: 5, 10, 0 of "5.10.0-28-amd64".
-func numbers(version string) (out []int) {
-	for part := range strings.SplitSeq(version, ".") {
-		digits := part[:len(part)-len(strings.TrimLeft(part, "0123456789"))]
-		n, err := strconv.Atoi(digits)
-		if err != nil {
-			break
-		}
-		out = append(out, n)
-		if len(digits) < len(part) {
-			break
-		}
-	}
-	return out
-}
-
 // install returns the command that installs a program.
 func (f *facts) install(program string) string {
 	name, ok := map[string]string{"nft": "nftables", "ip": "iproute2", "containerd-shim-runc-v2": "containerd",
@@ -135,11 +109,12 @@ func (f *facts) kernelPackage() string {
 
 func (out *findings) kernel(o *checkOptions, f *facts) {
 	switch {
-	case older(f.kernel, kernelMin):
+	case upstream.Older(f.kernel, upstream.KernelMin):
 		out.fail("kernel", "", "install a newer kernel, for example: "+f.install(f.kernelPackage()),
-			"%s is older than %s: Slipway could send a signal to the wrong process", f.kernel, kernelMin)
-	case older(f.kernel, kernelAdvised):
-		out.warn("kernel", "", "", "%s is older than %s, which Slipway has not been tested with", f.kernel, kernelAdvised)
+			"%s is older than %s: Slipway could send a signal to the wrong process", f.kernel, upstream.KernelMin)
+	case upstream.Older(f.kernel, upstream.KernelAdvised):
+		out.warn("kernel", "", "", "%s is older than %s, which Slipway has not been tested with", f.kernel,
+			upstream.KernelAdvised)
 	default:
 		out.ok("kernel", "", "%s", f.kernel)
 	}
@@ -210,7 +185,7 @@ func (out *findings) cgroups(f *facts) {
 
 func (out *findings) programs(o *checkOptions, f *facts) {
 	if f.daemon != "" {
-		out.version(f, "containerd", "daemon "+f.daemon+" answers", f.daemon, containerdMin, "")
+		out.version(f, "containerd", "daemon "+f.daemon+" answers", f.daemon)
 	} else if o.containerd != daemon.ContainerdAuto && o.containerd != daemon.ContainerdOwn {
 		out.fail("program", "containerd", "systemctl enable --now containerd", "nothing answers at %s", o.containerd)
 	}
@@ -218,16 +193,7 @@ func (out *findings) programs(o *checkOptions, f *facts) {
 		switch {
 		case p.name == "containerd" && f.daemon != "":
 		case p.path != "":
-			low, advised := "", ""
-			switch p.name {
-			case "containerd":
-				low = containerdMin
-			case "runc":
-				low, advised = runcMin, runcAdvised
-			case "nft":
-				low = nftMin
-			}
-			out.version(f, p.name, strings.TrimSpace(p.path+" "+p.version), p.version, low, advised)
+			out.version(f, p.name, strings.TrimSpace(p.path+" "+p.version), p.version)
 		case p.offPath != "":
 			out.fail("program", p.name,
 				"echo 'export PATH=$PATH:"+filepath.Dir(p.offPath)+"' >>/etc/profile.d/slipway.sh && . /etc/profile.d/slipway.sh",
@@ -247,14 +213,22 @@ func (out *findings) programs(o *checkOptions, f *facts) {
 	}
 }
 
+// minimums has the oldest version of each program that works.
+var minimums = map[string]string{"containerd": upstream.ContainerdMin, "runc": upstream.RuncMin, "nft": upstream.NftMin}
+
 // version judges the version of an installed program.
-func (out *findings) version(f *facts, program, found, version, low, advised string) {
-	switch {
-	case low != "" && older(version, low):
+func (out *findings) version(f *facts, program, found, version string) {
+	advisories := upstream.Advisories(program, version)
+	switch low := minimums[program]; {
+	case low != "" && upstream.Older(version, low):
 		out.fail("program", program, f.install(program), "%s: older than %s", found, low)
-	case advised != "" && older(version, advised):
-		out.warn("program", program, "",
-			"%s: container escapes were fixed in %s (CVE-2025-31133, -52565, -52881); check whether your distribution has the fixes", found, advised)
+	case len(advisories) > 0:
+		var flaws []string
+		for _, a := range advisories {
+			flaws = append(flaws, a.Flaw+", fixed in "+strings.Join(a.Fixed, ", "))
+		}
+		out.warn("program", program, "", "%s: %s; check whether your distribution has the fixes", found,
+			strings.Join(flaws, "; "))
 	default:
 		out.ok("program", program, "%s", found)
 	}

@@ -19,6 +19,7 @@ import (
 	"slipway/agent/network"
 	"slipway/api"
 	"slipway/cmd/slipwayd/daemon"
+	"slipway/internal/upstream"
 )
 
 const (
@@ -152,7 +153,7 @@ func tryGroup(parent string) string {
 }
 
 // versionRule matches the first version in the output of a program.
-var versionRule = regexp.MustCompile(`\d+\.\d+(\.\d+)?`)
+var versionRule = regexp.MustCompile(`\d+\.\d+(\.\d+)?([-~]rc\.?\d+)?`)
 
 // inspectPrograms finds the programs that a node runs, on the same PATH as an agent.
 func inspectPrograms(ctx context.Context) (out []programFact) {
@@ -167,6 +168,11 @@ func inspectPrograms(ctx context.Context) (out []programFact) {
 		{"ip", []string{"-V"}},
 	} {
 		out = append(out, inspectProgram(ctx, p.name, p.args))
+	}
+	// crun is optional, and a node does not use one that is too old.
+	crun := inspectProgram(ctx, "crun", []string{"--version"})
+	if crun.path != "" && !upstream.Older(crun.version, upstream.CrunMin) {
+		out = append(out, crun)
 	}
 	tini := programFact{name: "tini-static", path: daemon.InitProgram()}
 	logger := programFact{name: "sliplog"}

@@ -35,7 +35,7 @@ func healthy(o *checkOptions) *facts {
 			f.container.results = append(f.container.results, hostprobe.Result{Step: step})
 		}
 	}
-	for name, version := range map[string]string{"containerd": "1.6.20", "containerd-shim-runc-v2": "", "runc": "1.3.3", "nft": "1.0.6", "ip": "6.1.0", "tini-static": "", "sliplog": ""} {
+	for name, version := range map[string]string{"containerd": "1.6.20", "containerd-shim-runc-v2": "", "runc": "1.3.6", "nft": "1.0.6", "ip": "6.1.0", "tini-static": "", "sliplog": ""} {
 		f.programs = append(f.programs, programFact{name: name, path: "/usr/bin/" + name, version: version})
 	}
 	for i := range syncCount {
@@ -160,20 +160,6 @@ func TestJudgeOfWhatRuns(t *testing.T) {
 		}
 		if got.Object == "tcp/443" && !strings.Contains(got.Message, "process 9") {
 			t.Errorf("said %q", got.Message)
-		}
-	}
-}
-
-func TestOlder(t *testing.T) {
-	for _, c := range []struct {
-		version, than string
-		want          bool
-	}{
-		{"5.2", "5.3", true}, {"5.3", "5.3", false}, {"5.10.0-28", "5.3", false}, {"5.10", "5.9.9", false}, {"4.19.0-27-amd64", "5.3", true},
-		{"1.6.20~ds1", "1.6", false}, {"1.1.5+ds1", "1.2.8", true}, {"1.6", "1.6.0", true}, {"", "1", false}, {"unknown", "1", false}, {"2", "1.9", false},
-	} {
-		if got := older(c.version, c.than); got != c.want {
-			t.Errorf("%q older than %q: %v", c.version, c.than, got)
 		}
 	}
 }
