@@ -65,6 +65,9 @@ type AppInfo struct {
 	// Closed and Confined are those of App.
 	Closed   bool `json:"closed,omitempty"`
 	Confined bool `json:"confined,omitempty"`
+	// EndOfSupport describes each resource and pooler whose image gets no more security fixes, and the next step. These
+	// are not troubles.
+	EndOfSupport Texts `json:"end_of_support,omitzero"`
 	// Logs is what nodes keep of its lines. Only LogsKept of the client sets it.
 	Logs *LogsKept `json:"logs,omitempty"`
 }

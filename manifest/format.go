@@ -25,6 +25,7 @@ const (
 	formatNoRoutes    = 15 // routers can be kept from recording paths
 	formatLostAfter   = 15 // a job says how long to wait for a silent node
 	formatClaims      = 15 // awsEfs, claims and the like become volumes, and init containers mount volumes
+	formatDefaults    = 15 // resources keep their default images, so new ones can get others
 )
 
 // unsupported is what the format of a rack does not support yet.
@@ -33,7 +34,7 @@ type unsupported struct {
 
 	alerts, autoscaling, docker, files, balancers, order, places, sickness, sleep, standbys, users, values, watch bool
 
-	renames, frequentBackups, cloudVolumes bool
+	renames, frequentBackups, cloudVolumes, newDefaults bool
 }
 
 // unsupported combines Format with the deprecated options.
@@ -58,6 +59,7 @@ func (o Options) unsupported() unsupported {
 		renames:         before(formatRenames),
 		frequentBackups: before(formatBackups),
 		cloudVolumes:    before(formatClaims),
+		newDefaults:     before(formatDefaults),
 	}
 }
 

@@ -50,6 +50,9 @@ type Options struct {
 	// Deployed are the releases of the app that were deployed, the one in force first. A service keeps the volumes that
 	// it has there, even if a new app would get others from the same manifest. See Manifest.CheckStorage.
 	Deployed []*api.Release
+	// KeptDefaults has the default images that existing resources and poolers started with, by service. They keep them
+	// unless the manifest names an image or a version. Any other gets the current default.
+	KeptDefaults map[api.ServiceName]string
 	// Format is the format of the rack; 0 means the newest. Keys that need a newer format do not act.
 	Format uint32
 

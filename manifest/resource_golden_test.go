@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"slipway/api"
+	"slipway/internal/engines"
+	"slipway/internal/upstream"
 )
 
 // recordedTypes and recordedCases are fixed, so that a new type or option leaves the record alone.
@@ -83,7 +85,13 @@ func TestResourcesStartAsRecorded(t *testing.T) {
 
 func describeResource(t *testing.T, kind, keys string) []string {
 	text := fmt.Sprintf("resources:\n  db: {type: %s, %s}\nservices:\n  web: {image: web, resources: [db]}\n", kind, keys)
-	m, err := Load(text, Options{Passwords: map[api.ResourceName]string{"db": "secret"}})
+	m, err := Load(text, Options{
+		Passwords: map[api.ResourceName]string{"db": "secret"},
+		KeptDefaults: map[api.ServiceName]string{ // the record is of existing resources
+			"resource-db":      upstream.FirstDefault(engines.Of(kind).Image),
+			"resource-db-pool": upstream.FirstDefault(upstream.Pooler),
+		},
+	})
 	if err != nil {
 		return []string{"refused"}
 	}

@@ -12,12 +12,9 @@ import (
 
 	"slipway/api"
 	"slipway/internal/engines/postgres"
+	"slipway/internal/upstream"
 	"slipway/manifest/internal/tree"
 )
-
-// poolerImage has PgBouncer, whose makers publish no image. Any other with pgbouncer, sh and sed will do, if its user
-// is not root.
-const poolerImage = "edoburu/pgbouncer:v1.24.1-p1"
 
 // poolers gives each database with the option pooler a service that pools its connections, if any service links to it.
 // It needs all services, with their order.
@@ -37,7 +34,7 @@ func (l *loader) poolers(m *Manifest) {
 		}
 		for k := range m.Services {
 			if s := &m.Services[k]; slices.ContainsFunc(s.Links, func(link Link) bool { return link.Resource == r.Name }) {
-				r.pooler = cmp.Or(r.pooler, newPooler(r, mode))
+				r.pooler = cmp.Or(r.pooler, l.newPooler(r, mode))
 				s.Spec.DependsOn = append(s.Spec.DependsOn, api.Dependency{Service: name, Condition: api.ConditionHealthy})
 				if !r.Hidden {
 					s.Env[directVariable(r.Name)] = r.URL
@@ -71,7 +68,7 @@ func (l *loader) poolMode(r *Resource) string {
 
 // newPooler returns the service that pools the connections to a database. Each copy may have a fifth of them: there can
 // be two copies, and twice as many while they restart.
-func newPooler(r *Resource, mode string) *Service {
+func (l *loader) newPooler(r *Resource, mode string) *Service {
 	database, count := &r.Service.Spec, 1
 	if database.Copies > 1 {
 		count = 2
@@ -89,8 +86,11 @@ func newPooler(r *Resource, mode string) *Service {
 			"POOL_MODE": mode, "POOL_SIZE": strconv.Itoa(max(1, limit/5)),
 		},
 	}
+	// Any image with pgbouncer, sh and sed will do, if its user is not root.
+	image := cmp.Or(r.Options["poolerImage"],
+		l.defaultImage(database.Name.Pooler(), upstream.Pooler, upstream.DefaultTag(upstream.Pooler)))
 	s.Spec = api.ServiceSpec{
-		Name: database.Name.Pooler(), PoolerOf: database.Name, Image: cmp.Or(r.Options["poolerImage"], poolerImage),
+		Name: database.Name.Pooler(), PoolerOf: database.Name, Image: image,
 		OwnEntrypoint: true, StopSignal: "SIGINT", Internal: true, Port: database.Port, Resources: []string{string(r.Name)},
 		Health: api.Health{
 			TCP: true, Path: "/", Grace: 30 * time.Second, Interval: 5 * time.Second, Timeout: 3 * time.Second,

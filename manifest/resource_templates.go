@@ -37,10 +37,12 @@ func (l *loader) hasImage(r *Resource) bool {
 
 // imageOf returns the image of a resource.
 func (l *loader) imageOf(r *Resource, b *engines.Engine) string {
-	if !b.BuiltIn() {
-		return cmp.Or(r.Image, b.Image+":"+cmp.Or(r.version(), b.Version))
-	}
-	if r.Image != "" {
+	switch {
+	case !b.BuiltIn() && r.version() != "":
+		return cmp.Or(r.Image, b.Image+":"+r.version())
+	case !b.BuiltIn():
+		return cmp.Or(r.Image, l.defaultImage(r.StoredName().Service(), b.Image, b.Version))
+	case r.Image != "":
 		l.NotActing(r.node.Get("image").Path)
 		l.Instead(r.node.Get("image").Path, "the rack brings the server for this type")
 	}

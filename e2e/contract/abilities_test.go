@@ -10,6 +10,7 @@ import (
 
 	"slipway/api"
 	"slipway/internal/engines/engine"
+	"slipway/internal/upstream"
 )
 
 // checks has an entry for each ability. A check writes the data that it needs, so it can run alone.
@@ -162,11 +163,9 @@ func (s *subject) acceptsTLS() {
 	s.mentions(out, "encrypted")
 }
 
-// poolerImage is the default of the option with that name. If the two differ, the deployment finds no image.
-const poolerImage = "edoburu/pgbouncer:v1.24.1-p1"
-
 func (s *subject) poolsConnections() {
 	s.put("pooled")
+	poolerImage := upstream.DefaultImage(upstream.Pooler)
 	if s.published {
 		s.Mirror(poolerImage)
 	} else {

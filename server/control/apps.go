@@ -6,6 +6,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/server/releases"
 )
 
 // ListApps lists the apps that the caller may see.
@@ -122,6 +123,7 @@ func appInfo(v *state.View, a *api.App, troubles []api.Trouble) api.AppInfo {
 		}
 	}
 	info.Troubles, info.Down = api.TextsOf(summaries), api.TextsOf(down)
+	info.EndOfSupport = api.TextsOf(releases.EndsOfSupport(v, a))
 	return info
 }
 

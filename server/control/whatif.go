@@ -142,7 +142,7 @@ func (q *Inspector) newServices(app api.AppName, text string, set map[string]str
 		return nil, api.Errorf(api.CodeInvalid, "nothing to change: the manifest is empty")
 	}
 	options := manifest.Options{SkipRequired: true, AllowPrivileged: q.AllowPrivileged, CheckHostPaths: true}
-	options.Running = releases.RunningResources(q.View, app)
+	options.Running, options.KeptDefaults = releases.RunningResources(q.View, app), releases.KeptDefaults(q.View, app)
 	if q.Env != nil {
 		var err error
 		if options.Env, err = q.Env(app); err != nil {

@@ -151,7 +151,8 @@ func (p *heldPromotion) with(own []api.ManifestChange) (*api.Build, bool) {
 		return &b, true
 	}
 	request := &pb.CreateBuildRequest{App: string(b.App), Manifest: held.Manifest}
-	loaded, err := p.maker.NewBuild(p.view, p.app, b.ID, request, releases.Draft{Lenient: true, Files: p.files})
+	draft := releases.Draft{Lenient: true, Files: p.files, Copied: p.copied.Services}
+	loaded, err := p.maker.NewBuild(p.view, p.app, b.ID, request, draft)
 	if err != nil {
 		return nil, false
 	}

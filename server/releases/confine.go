@@ -25,6 +25,7 @@ func (mk *Maker) optionsFor(app api.AppName, o manifest.Options) manifest.Option
 	o = mk.Options(o)
 	o.Running = RunningResources(mk.cfg.Store.View(), app)
 	o.Deployed = deployedReleases(mk.cfg.Store.View(), app)
+	o.KeptDefaults = KeptDefaults(mk.cfg.Store.View(), app)
 	if isPreview(mk.cfg.Store.View(), app) {
 		o.AllowPrivileged, o.AWS = false, false
 	}

@@ -161,7 +161,8 @@ func (h history) checkTakesOver(spec *api.ServiceSpec, service api.ServiceName) 
 		"and deploy again; to keep both, remove renamedFrom", spec.RenamedFrom, name, stored, h.app)
 }
 
-// AdoptResources adapts a build that was copied from another app, which may store its resources under other names.
+// AdoptResources adapts a build that was copied from another app, which may store its resources under other names,
+// and have other default images.
 func AdoptResources(v *state.View, b *api.Build) error {
 	a, exists := v.App(b.App)
 	for i := range b.Services {
@@ -174,6 +175,7 @@ func AdoptResources(v *state.View, b *api.Build) error {
 	stored, err := historyOf(v, b.App).storedResources(b.Services)
 	if err == nil {
 		*b = *withStoredNames(b, stored)
+		KeepOwnDefaults(v, b, b.Images)
 	}
 	return err
 }

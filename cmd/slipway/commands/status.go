@@ -3,6 +3,7 @@ package commands
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,7 +22,8 @@ func (s CLI) statusCommand() *cobra.Command {
 			"The command checks the whole rack, whichever directory you run it in. Pass -a\n" +
 			"to check a single app. If your token is limited to certain apps, you see only\n" +
 			"their troubles.\n\n" +
-			"The exit code is 3 if there are any troubles.",
+			"The exit code is 3 if there are any troubles. A database or pooler whose image\n" +
+			"gets no more security fixes is not a trouble, but a note on standard error.",
 		Example: "  slipway status\n  slipway status -a shop --json",
 		Run:     func(ctx context.Context, _ []string) error { return s.status(ctx) },
 	})
@@ -36,6 +38,7 @@ func (s CLI) status(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	defer s.noteEndsOfSupport(ctx, rack, app)
 	if len(troubles) == 0 {
 		return s.Print(troubles, func() error { return s.printWell(ctx, rack, app) })
 	}
@@ -43,6 +46,37 @@ func (s CLI) status(ctx context.Context) error {
 		return err
 	}
 	return &shell.ExitError{Code: shell.ExitConflict}
+}
+
+// supportNotesMax is how many apps the status of a rack has notes about, so that they do not bury its troubles.
+const supportNotesMax = 5
+
+// noteEndsOfSupport mentions the images that get no more security fixes. It changes neither standard output nor the
+// exit code, which scripts read, so it also says nothing if the rack does not answer.
+func (s CLI) noteEndsOfSupport(ctx context.Context, rack *client.Client, app api.AppName) {
+	if s.JSON || s.Quiet {
+		return
+	}
+	var apps []api.AppInfo
+	if app == "" {
+		apps, _ = rack.Apps(ctx)
+	} else if one, err := rack.App(ctx, app); err == nil {
+		apps = append(apps, one)
+	}
+	apps = slices.DeleteFunc(apps, func(a api.AppInfo) bool {
+		return a.EndOfSupport.IsZero() || app == "" && a.Preview != nil
+	})
+	for i, a := range apps {
+		if i == supportNotesMax {
+			fmt.Fprintf(s.Err, "\nThere are more notes like these. To see those of all %d apps, run: slipway apps --json\n",
+				len(apps))
+			return
+		}
+		fmt.Fprintf(s.Err, "\nNote for %s:\n", shell.OneLine(string(a.Name)))
+		for _, note := range a.EndOfSupport.All() {
+			fmt.Fprintf(s.Err, "  %s\n", shell.OneLine(note))
+		}
+	}
 }
 
 // printWell says that nothing is wrong, and with what: the caller may see only a part of the rack.

@@ -25,7 +25,7 @@ type Engine struct {
 	FillsUp bool
 
 	Image string // without a tag
-	// Version is the default tag. It must never change: databases with data would get another major version.
+	// Version is the tag that a new resource gets, from the list in internal/upstream. Existing resources keep theirs.
 	Version string
 	// Images are the repositories that have the entrypoint and the tools of Image, including Image itself.
 	Images []string

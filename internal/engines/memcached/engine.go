@@ -6,13 +6,14 @@ import (
 
 	"slipway/api"
 	"slipway/internal/engines/engine"
+	"slipway/internal/upstream"
 )
 
 // Memcached returns the type memcached.
 func Memcached() *engine.Engine {
 	return &engine.Engine{
 		Type: "memcached", Title: "Memcached", Family: "memcached", DefaultName: "memcached", Cache: true,
-		Image: "memcached", Version: "1.6", Images: []string{"memcached"},
+		Image: "memcached", Version: upstream.DefaultTag("memcached"), Images: []string{"memcached"},
 
 		Scheme: "memcached", Port: 11211, NoPassword: true, Memory: 64 * api.MiB, Options: engine.CommonOptions(),
 

@@ -7,6 +7,7 @@ import (
 
 	"slipway/api"
 	"slipway/internal/engines/engine"
+	"slipway/internal/upstream"
 )
 
 // MongoDB returns the type mongodb. It runs as a replica set of one, which transactions and change streams need. The
@@ -14,7 +15,7 @@ import (
 func MongoDB() *engine.Engine {
 	return &engine.Engine{
 		Type: "mongodb", Title: "MongoDB", Family: "mongodb", DefaultName: "mongodb", Late: true,
-		Image: "mongo", Version: "8.0", Images: []string{"mongo"},
+		Image: "mongo", Version: upstream.DefaultTag("mongo"), Images: []string{"mongo"},
 
 		Scheme: "mongodb", Port: 27017, User: "app", Database: "app", Query: "authSource=admin&directConnection=true",
 		Data: "/data/db", Memory: 1024 * api.MiB,

@@ -9,6 +9,7 @@ import (
 	"slipway/api"
 	"slipway/api/pattern"
 	"slipway/internal/engines/engine"
+	"slipway/internal/upstream"
 )
 
 // flavour is one of the two servers.
@@ -24,7 +25,7 @@ func (f flavour) variable(name string) string { return strings.ToUpper(string(f)
 
 // MySQL returns the type mysql.
 func MySQL() *engine.Engine {
-	e := mysql.describe("MySQL", "8.4")
+	e := mysql.describe("MySQL")
 	e.Versions.Between = skipped
 	e.Detection = engine.Detection{
 		Aliases: []string{"mysql2", "trilogy"}, ImageNames: []string{"mysql-server"}, SQL: true, Tag: engine.MinorTag,
@@ -34,17 +35,18 @@ func MySQL() *engine.Engine {
 
 // MariaDB returns the type mariadb.
 func MariaDB() *engine.Engine {
-	e := mariadb.describe("MariaDB", "11.4")
+	e := mariadb.describe("MariaDB")
 	e.Greeting.Leave = mariadbLogin
 	e.Archive.KeepLog = withBinaryLog
 	e.Detection = engine.Detection{SQL: true, Tag: engine.MinorTag, Oldest: 6}
 	return e
 }
 
-func (f flavour) describe(title, version string) *engine.Engine {
+func (f flavour) describe(title string) *engine.Engine {
 	return &engine.Engine{
 		Type: string(f), Title: title, Family: "mysql", DefaultName: "database",
-		Image: string(f), Version: version, Images: []string{string(f)}, Official: []string{string(f)},
+		Image: string(f), Version: upstream.DefaultTag(string(f)),
+		Images: []string{string(f)}, Official: []string{string(f)},
 
 		Scheme: "mysql", Port: 3306, User: "app", Database: "app",
 		Data: "/var/lib/mysql", Memory: 512 * api.MiB, Options: engine.CommonOptions(),

@@ -7,6 +7,7 @@ import (
 	"slipway/api"
 	"slipway/api/pattern"
 	"slipway/internal/engines/engine"
+	"slipway/internal/upstream"
 )
 
 // data is set explicitly, because the image's default data directory depends on its version. A volume mounted anywhere
@@ -17,7 +18,7 @@ const data = "/var/lib/postgresql/data"
 func Postgres() *engine.Engine {
 	return &engine.Engine{
 		Type: "postgres", Title: "Postgres", Family: "postgres", DefaultName: "database",
-		Image: "postgres", Version: "17",
+		Image: "postgres", Version: upstream.DefaultTag("postgres"),
 		Images: []string{
 			"postgres", "pgvector/pgvector", "ankane/pgvector", "tensorchord/pgvecto-rs", "tensorchord/vchord-postgres",
 			"immich-app/postgres",
@@ -50,7 +51,7 @@ func Postgres() *engine.Engine {
 func PostGIS() *engine.Engine {
 	e := Postgres()
 	e.Type, e.Title = "postgis", "PostGIS"
-	e.Image, e.Version = "postgis/postgis", "17-3.5"
+	e.Image, e.Version = "postgis/postgis", upstream.DefaultTag("postgis/postgis")
 	e.Images = []string{"postgis/postgis", "imresamu/postgis"}
 	e.Official = []string{"postgis/postgis"}
 	e.Detection = engine.Detection{SQL: true, Tag: pattern.New(`^\d+-[\d.]+`)}

@@ -8,19 +8,20 @@ import (
 
 	"slipway/api"
 	"slipway/internal/engines/engine"
+	"slipway/internal/upstream"
 )
 
 // Redis returns the type redis.
-func Redis() *engine.Engine { return describe("redis", "Redis", "redis", "7.2") }
+func Redis() *engine.Engine { return describe("redis", "Redis", "redis") }
 
 // Valkey returns the type valkey.
-func Valkey() *engine.Engine { return describe("valkey", "Valkey", "valkey/valkey", "8") }
+func Valkey() *engine.Engine { return describe("valkey", "Valkey", "valkey/valkey") }
 
-func describe(name, title, image, version string) *engine.Engine {
+func describe(name, title, image string) *engine.Engine {
 	server := name + "-server"
 	return &engine.Engine{
 		Type: name, Title: title, Family: "redis", DefaultName: api.ResourceName(name), Cache: true, FillsUp: true,
-		Image: image, Version: version, Images: []string{image},
+		Image: image, Version: upstream.DefaultTag(image), Images: []string{image},
 
 		Scheme: "redis", Port: 6379, Database: "0",
 		Data: "/data", Memory: 128 * api.MiB, Options: engine.CommonOptions(),

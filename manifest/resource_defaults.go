@@ -1,0 +1,32 @@
+package manifest
+
+import (
+	"slipway/api"
+	"slipway/internal/upstream"
+	"slipway/manifest/internal/tree"
+)
+
+// defaultImage returns the image of a resource or pooler for which the manifest names none. tag is the current
+// default.
+func (l *loader) defaultImage(service api.ServiceName, repository, tag string) string {
+	switch kept := l.options.KeptDefaults[service]; {
+	case upstream.DefaultOf(kept) == repository:
+		return kept
+	case l.lacks.newDefaults && upstream.FirstDefault(repository) != "":
+		return upstream.FirstDefault(repository)
+	}
+	return repository + ":" + tag
+}
+
+// LeavesImages reports for which resources and poolers a manifest names neither an image nor a version. Their services
+// have the names that they would have in an app that never renamed a resource.
+func LeavesImages(text string) map[api.ServiceName]bool {
+	root, _ := tree.Parse(text, nil, &tree.Report{})
+	left := map[api.ServiceName]bool{}
+	for _, f := range root.Get("resources").Entries() {
+		service := api.ResourceName(f.Name).Service()
+		left[service] = f.Value.Get("image") == nil && f.Value.Get("options", "version") == nil
+		left[service.Pooler()] = f.Value.Get("options", "poolerImage") == nil
+	}
+	return left
+}
