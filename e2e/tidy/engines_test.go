@@ -33,6 +33,7 @@ var mayNameTypes = map[string]string{
 	"agent/saturation/pooler.go":     "it connects to the database named postgres",
 	"server/data/helper/postgres.go": "it connects to the database named postgres",
 
+	"internal/upstream":      "it lists the repositories of the default images",
 	"cmd/slipwayd/images":    "it builds images from Debian's packages",
 	"cmd/slipwayd/sim":       "it makes up apps for tests",
 	"server/steps/stepstest": "it makes up apps for tests",
