@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"pgregory.net/rapid"
@@ -275,14 +276,16 @@ func play(t *testing.T, f files, r *receiver, pauses []int, restart int, ordered
 	}
 	r.gone = make(chan struct{})
 	created := time.Now()
+	writers := map[api.ProcessID]*logfmt.Writer{"pa": f.writer(t, "pa", 0), "pb": f.writer(t, "pb", 0)}
 	d, stop := start(t, f, r, created)
 	lines, mayRepeat := uint64(0), 0
-	writers := map[api.ProcessID]*logfmt.Writer{"pa": f.writer(t, "pa", 0), "pb": f.writer(t, "pb", 0)}
 	for i, pause := range pauses {
+		synctest.Wait() // whatever the drain does at this instant comes first, so that each run has the same batches
 		if i == restart {
 			stop()
 			mayRepeat = r.ahead()
 			d, stop = start(t, f, r, created)
+			synctest.Wait()
 		}
 		for range 30 {
 			lines++
