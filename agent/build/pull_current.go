@@ -3,6 +3,7 @@ package build
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/google/go-containerregistry/pkg/name"
@@ -35,8 +36,9 @@ func (p *puller) currentThroughMirror(ctx context.Context, w wanted, mirror name
 		return nil, err
 	}
 	got.Unconfirmed = true
+	cause, _, _ := strings.Cut(doubt.Error(), "\n") // an error page may follow
 	p.warn("image %s may be out of date: the mirror has %.19s for this tag, and %s did not confirm that: %.300s",
-		w.ref, got.Origin, serverOf(w.ref), doubt)
+		w.ref, got.Origin, serverOf(w.ref), cause)
 	return got, nil
 }
 
