@@ -32,7 +32,10 @@ func TestRegistryServer(t *testing.T) {
 
 // TestLoginFor: a login applies to all host names of its registry, and to no other registry.
 func TestLoginFor(t *testing.T) {
-	logins := []RegistryLogin{{"docker.io", "ann", "one"}, {"r.example.com", "bob", "two"}}
+	logins := []RegistryLogin{
+		{Server: "docker.io", Username: "ann", Password: "one"},
+		{Server: "r.example.com", Username: "bob", Password: "two"},
+	}
 	for host, want := range map[string]string{
 		"registry-1.docker.io": "one", "index.docker.io": "one", "r.example.com": "two", "r.example.com:5000": "", "example.com": "", "r.example.com.evil.test": "", "": "",
 	} {

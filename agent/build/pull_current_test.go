@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/containerd/platforms"
@@ -20,6 +19,7 @@ import (
 	"slipway/api"
 	"slipway/e2e/need"
 	internet "slipway/e2e/upstream"
+	"slipway/e2e/virtual"
 )
 
 // warned reports whether the last pull was marked as unconfirmed, and checks that its log agrees.
@@ -81,7 +81,7 @@ func TestAMirrorThatIsBehind(t *testing.T) {
 
 // TestASilentOriginDelaysABuildOnce: as behind a firewall that drops packets.
 func TestASilentOriginDelaysABuildOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
 		mirror, _ := upstream(t)
 		job := &Job{App: "shop", Log: func(string, string) {}}
 		job.Build.Pulls.Mirrors = map[string]string{"docker.io": "mirror.test"}

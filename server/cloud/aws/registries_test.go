@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"slipway/api"
+	"slipway/e2e/virtual"
 )
 
 // fixedAnswer answers every request in the same way.
@@ -31,7 +31,7 @@ func TestAFailedExchangeTellsARefusalFromAnOutage(t *testing.T) {
 		{200, `{"authorizationData": []}`}: api.CodeUnavailable,
 		{200, `{"authorizationData": [{"authorizationToken": "?"}]}`}: api.CodeUnavailable,
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		virtual.Test(t, func(t *testing.T) {
 			_, err := Config{Client: &http.Client{Transport: answer}}.RegistryLogin(t.Context(), key)
 			if api.CodeOf(err) != want || !strings.Contains(err.Error(), key.Server) || strings.Contains(err.Error(), "hidden") {
 				t.Errorf("%v: want %s, got %s: %v", answer, want, api.CodeOf(err), err)

@@ -232,7 +232,8 @@ func rights(t *testing.T, c *awsfake.Cloud, groups bool) {
 		for _, action := range s.Action {
 			service, _, _ := strings.Cut(action, ":")
 			if slices.Contains([]string{"autoscaling", "elasticloadbalancing"}, service) == groups &&
-				action != "iam:CreateServiceLinkedRole" { // AWS calls that
+				action != "iam:CreateServiceLinkedRole" && // AWS calls that
+				service != "ecr" { // not for a resource; TestECRAtMoto makes that call
 				allowed = append(allowed, action)
 			}
 		}
