@@ -573,6 +573,24 @@ func TestATeamOfTwoCanApprove(t *testing.T) {
 			g.edits(g.bob, api.ManifestChange{Kind: api.SetImage, Image: "third"})
 			g.approves(g.dev)
 		},
+		"one changes a shared value, and the other deploys code": func(g *gated) {
+			g.shares()
+			g.must(nil, g.dev.PutSharedVariable(g.ctx, "red", "RELEASED", "two"))
+			g.builds(g.bob, production, edition(5), true)
+			g.fails(api.CodeDenied, "has a part in")(g.dev.Approve(g.ctx, production, g.proposal(api.ProposalWaiting).ID))
+			g.must(g.bob.Reject(g.ctx, production, g.proposal(api.ProposalWaiting).ID))
+			g.held(g.dev.Promote(g.ctx, production, string(g.sets(g.dev, "VERSION", "@shared:RELEASED"))))
+			g.approves(g.bob)
+			g.builds(g.bob, production, edition(5), true)
+			g.approves(g.dev)
+		},
+		"the author of a variable that was removed again": func(g *gated) {
+			g.live()
+			g.sets(g.dev, "COLOUR", "red")
+			g.must(g.dev.SetEnv(g.ctx, production, client.EnvChange{Unset: []string{"COLOUR"}}))
+			g.builds(g.bob, production, edition(5), true)
+			g.approves(g.dev)
+		},
 		"the author of a shared value that is live": func(g *gated) {
 			g.shares()
 			g.must(nil, g.dev.PutSharedVariable(g.ctx, "red", "RELEASED", "two"))

@@ -63,7 +63,8 @@ func explainChoice(err error, p *state.Proposal, asChooser []string) error {
 	case !chose || api.CodeOf(err) != api.CodeDenied:
 		return err
 	case p.Trial != nil:
-		return api.Errorf(api.CodeDenied, "%w (you chose the image that it updates)", err)
+		return api.Errorf(api.CodeDenied, "%w (you chose the image that it updates; if nobody else can approve, "+
+			"propose the update yourself)", err)
 	}
 	return api.Errorf(api.CodeDenied, "%w (you chose its git source; you can approve later commits once an admin has "+
 		"confirmed that source by running slipway git connect with the same settings)", err)

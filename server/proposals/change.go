@@ -250,8 +250,9 @@ func (rn *Runner) describeOutline(v *state.View, a *api.App, p *state.Proposal, 
 	if b, ok := v.Build(r.Build); ok {
 		p.Commit = b.GitSHA
 	}
-	p.Authors, p.Summary = involved(v, a, p, running, r), deploySummary(p, r, set)
-	return nil
+	p.Summary = deploySummary(p, r, set)
+	p.Authors, err = rn.involved(v, a, p, running, r)
+	return err
 }
 
 func deploySummary(p *state.Proposal, r *api.Release, set map[string]string) string {

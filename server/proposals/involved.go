@@ -1,6 +1,8 @@
 package proposals
 
 import (
+	"cmp"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -12,7 +14,11 @@ import (
 
 // involved returns everybody who has chosen a part of what a proposal deploys. next is its outline, and running is the
 // release that it replaces. state.ApproveProposal refuses these names, and nothing else decides who may approve.
-func involved(v *state.View, a *api.App, p *state.Proposal, running, next *api.Release) []string {
+func (rn *Runner) involved(v *state.View, a *api.App, p *state.Proposal, running, next *api.Release) ([]string, error) {
+	changers, err := rn.variableAuthors(v, running, next)
+	if err != nil {
+		return nil, err
+	}
 	names := slices.Concat(p.Authors, sharedAuthors(v, a, running, next))
 	back := p.Change.Kind == api.ProposeRollback
 	sameCode := func(r *api.Release) bool { return r.Build == next.Build }
@@ -22,12 +28,12 @@ func involved(v *state.View, a *api.App, p *state.Proposal, running, next *api.R
 	}
 	switch {
 	case !back:
-		names = append(names, variableAuthors(v, running, next)...)
+		names = append(names, changers...)
 	case !p.Change.CodeOnly && !wasLive(v, a, sameVariables):
-		names = append(append(names, next.Author), variableAuthors(v, running, next)...)
+		names = append(append(names, next.Author), changers...)
 	}
 	slices.Sort(names)
-	return slices.Compact(names)
+	return slices.Compact(names), nil
 }
 
 // wasLive reports whether an app has run a release that matches, as far as its history goes back.
@@ -64,12 +70,18 @@ func buildChoosers(v *state.View, a *api.App, b *api.Build) (names []string) {
 	return names
 }
 
-// variableAuthors returns who has changed variables in the releases that wait between running and next, because each
-// release starts from the variables of the one before.
-func variableAuthors(v *state.View, running, next *api.Release) (names []string) {
+// variableAuthors returns who has set or removed a variable that differs between running and next. Each release starts
+// from the variables of the one before, so that may have been in any release that waits between them. Variables are
+// compared as they were written: a release that only picks up a new shared value is not its author's change.
+func (rn *Runner) variableAuthors(v *state.View, running, next *api.Release) (names []string, err error) {
 	if running.ID == "" { // everybody may have helped to set the app up
-		return nil
+		return nil, nil
 	}
+	live, err := rn.cfg.Releases.Written(running)
+	if err != nil {
+		return nil, err
+	}
+	var final map[string]string
 	for r := range v.Releases(running.App) {
 		if next.Number != 0 && r.Number > next.Number {
 			continue
@@ -77,11 +89,30 @@ func variableAuthors(v *state.View, running, next *api.Release) (names []string)
 		if r.Number <= running.Number {
 			break
 		}
-		if r.EnvDigest != releases.Before(v, r).EnvDigest {
+		after, err1 := rn.cfg.Releases.Written(r)
+		before, err2 := rn.cfg.Releases.Written(releases.Before(v, r))
+		if err := cmp.Or(err1, err2); err != nil {
+			return nil, err
+		}
+		if final == nil {
+			final = map[string]string{}
+			maps.Copy(final, after)
+		}
+		goesOut := func(name string) bool {
+			return differs(name, before, after) && !differs(name, after, final) && differs(name, live, final)
+		}
+		if slices.ContainsFunc(slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after)), goesOut) {
 			names = slices.Concat(names, []string{r.Author}, authorsBehind(v, r))
 		}
 	}
-	return names
+	return names, nil
+}
+
+// differs reports whether a variable has another value in a than in b, or is set in only one of them.
+func differs(name string, a, b map[string]string) bool {
+	first, inA := a[name]
+	second, inB := b[name]
+	return inA != inB || first != second
 }
 
 // authorsBehind returns the authors of the build for which a release's variables were set. A commit can bring

@@ -73,3 +73,12 @@ func (mk *Maker) Values(r *api.Release) (map[string]string, error) {
 	secrets, err := mk.cfg.Secrets.Release(r)
 	return secrets.Env, err
 }
+
+// Written returns the variables of a release as users wrote them, with references in place of shared values.
+func (mk *Maker) Written(r *api.Release) (map[string]string, error) {
+	secrets, err := mk.cfg.Secrets.Release(r)
+	if err != nil {
+		return nil, err
+	}
+	return secrets.Written(), nil
+}
