@@ -45,6 +45,10 @@ func TestADeletedAppKeepsItsAddresses(t *testing.T) {
 		if now := r.answering(); now["later.rack.test"] != "heir" || now["www.later.test"] != "heir" {
 			r.t.Errorf("the successor lacks a name: %v", now)
 		}
+		succeeded(r, a.deploy("blue", webAndAPI()))
+		a.types("slipway domains move blue.rack.test heir")
+		a.types("slipway domains add blue.rack.test -a heir")
+		a.types("slipway status -a blue", "Nothing is wrong with blue.") // the address was moved on purpose
 	})
 }
 
@@ -62,6 +66,8 @@ func TestAnAddressThatWasTakenIsReported(t *testing.T) {
 		own, long := "later."+rack.Domain, "api.later."+rack.Domain
 		succeeded(r, r.deploy("later", webAndAPI()))
 		succeeded(r, r.deploy("bb", webAndAPI()))
+		r.must(r.CreateTeam(r.ctx, api.Team{Name: "other"}))
+		r.must(nil, r.MoveApp(r.ctx, "bb", "other"))
 		r.deleteWholly("later")
 		r.must(r.AddDomains(r.ctx, "bb", "", own, long, "later--api."+rack.Domain))
 		r.types("slipway apps undelete later")

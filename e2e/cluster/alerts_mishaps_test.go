@@ -368,6 +368,8 @@ func (r *watched) movedAddress() func() {
 	host := "former." + rig.Domain
 	r.app("former", "")
 	r.app("heir", "")
+	r.Must("rack", "teams", "create", "other")
+	r.Must("apps", "move", "heir", "--team", "other")
 	r.Must("domains", "move", host, "heir")
 	r.Must("domains", "add", host, "-a", "heir")
 	return func() { r.Must("domains", "move", host, "former") }

@@ -1,12 +1,14 @@
 package troubles
 
 import (
+	"slices"
+
 	"slipway/api"
 	"slipway/raftstore/state"
 )
 
-// lostAddresses finds the services of an app at whose default addresses another app answers. It does not name that
-// app, which may belong to another team.
+// lostAddresses finds the services of an app at whose default addresses an app of another team answers. It does not
+// name that app. Within a team, moving an address is an ordinary way to replace one app with another.
 func (s *search) lostAddresses(a *api.App) {
 	r, ok := s.v.Release(a.Release)
 	if !ok {
@@ -19,6 +21,10 @@ func (s *search) lostAddresses(a *api.App) {
 			continue
 		}
 		lost := s.v.LostAddresses(api.ServiceKey{App: a.Name, Service: spec.Name}, main)
+		lost = slices.DeleteFunc(lost, func(h *state.Host) bool {
+			owner, ok := s.v.App(h.App)
+			return ok && owner.Team == a.Team
+		})
 		if len(lost) == 0 {
 			continue
 		}
