@@ -205,6 +205,8 @@ type BuildInfo struct {
 	Project *Project `json:"project,omitempty"`
 	// Notes say how the source was read, and what the user should check.
 	Notes []string `json:"notes,omitempty"`
+	// Unconfirmed means that one of its images may be out of date, because only a mirror answered for the tag.
+	Unconfirmed bool `json:"unconfirmed,omitzero"`
 }
 
 // Why is the chain of causes for one object, from the object back to the first cause.

@@ -288,6 +288,7 @@ func gitImageEntrances() []imageEntrance {
 		x.must(nil, x.EnablePreviews(x.ctx, "shop", api.PreviewSettings{}, nil, nil))
 	}
 	pushed := func(x *pullingRack) { x.git.push(commit(0)) }
+	var printed string
 	return []imageEntrance{
 		{name: "connect", calls: "ConnectGit", prepare: pushed,
 			enter: func(x *pullingRack, n int) { connect(x, api.AppName(fmt.Sprint("shop", n))) }},
@@ -295,7 +296,8 @@ func gitImageEntrances() []imageEntrance {
 			x.types(x.applyCommand(fmt.Sprintf("apps: {shop%d: {git: {repository: acme/shop}}}", n)))
 		}},
 		{name: "git deploy", calls: "DeployGit", prepare: connected,
-			enter: func(x *pullingRack, _ int) { x.must(x.DeployBranch(x.ctx, "shop", "main")) }},
+			enter: func(x *pullingRack, _ int) { printed, _ = x.tries("slipway git deploy -a shop") },
+			told:  func(*pullingRack) string { return printed }},
 		{name: "poll", prepare: connected, enter: func(x *pullingRack, n int) { x.git.push(commit(n)) }},
 		{name: "webhook", prepare: connected, enter: func(x *pullingRack, n int) {
 			x.git.push(commit(n))
@@ -318,7 +320,7 @@ func gitImageEntrances() []imageEntrance {
 
 // fetchingEntrances pull an image without making a release of it.
 func fetchingEntrances() []imageEntrance {
-	var proposal api.ProposalID
+	var printed string
 	var output string
 	inTheLog := func(*pullingRack) string { return onlyTheLog }
 	return []imageEntrance{
@@ -326,14 +328,8 @@ func fetchingEntrances() []imageEntrance {
 			output, _ = x.tries("slipway jobs run -a shop --image app --tasks 2 -- exit 0") // its build may fail
 		}, told: func(*pullingRack) string { return output }},
 		{name: "update", calls: "Propose", prepare: deploysTheImage, enter: func(x *pullingRack, _ int) {
-			p, err := x.Propose(x.ctx, "shop", api.ProposedChange{Kind: api.ProposeUpdate})
-			x.must(nil, err)
-			proposal = p.ID
-		}, told: func(x *pullingRack) string {
-			p, err := x.Proposal(x.ctx, "shop", proposal, false)
-			x.must(nil, err)
-			return p.Cause
-		}},
+			printed, _ = x.tries("slipway pipeline propose update -a shop") // the trial of a new image may fail
+		}, told: func(*pullingRack) string { return printed }},
 		{name: "nightly update", slow: true, told: inTheLog, prepare: func(x *pullingRack) {
 			x.deploySource("shop", sourceFiles{"slipway.yml": taggedApp + "updates: true\n"})
 		}, enter: func(*pullingRack, int) {}},

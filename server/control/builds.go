@@ -207,7 +207,7 @@ func buildInfo(v *state.View, b *api.Build) api.BuildInfo {
 		ID: b.ID, Status: b.Status, Release: b.Release, Deployment: b.Deployment, Promote: b.Options.Promote,
 		Author: b.Author, Description: b.Description, GitSHA: b.GitSHA, Waiting: buildWaitingReason(v, b),
 		Created: b.Created, Started: b.Started, Ended: b.Ended, Process: b.Process, Images: b.Images, Failure: b.Failure,
-		Proposal: b.Proposal, Project: b.Project, Notes: b.Notes,
+		Proposal: b.Proposal, Project: b.Project, Notes: b.Notes, Unconfirmed: b.Unconfirmed(),
 	}
 }
 

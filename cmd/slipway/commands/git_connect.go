@@ -225,6 +225,9 @@ func (s CLI) followRun(ctx context.Context, rack *client.Client, run api.GitRun)
 		return &shell.ExitError{Code: shell.ExitRolledBack,
 			Err: fmt.Errorf("commit %.10s is not live: %s", run.Commit, shell.OneLine(run.Message))}
 	}
+	if build, err := rack.Build(ctx, run.Target, string(run.Build)); err == nil && build.Unconfirmed {
+		s.Say("warning: an image of this commit may be out of date, because only the mirror answered for its tag")
+	}
 	return s.Print(run, shell.Nothing)
 }
 

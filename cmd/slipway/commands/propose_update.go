@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"slipway/api"
+	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
 )
 
@@ -50,9 +51,21 @@ func (s CLI) proposeUpdate(ctx context.Context) error {
 	case err != nil:
 		return err
 	case p.Status == api.ProposalNeedless:
-		return s.Print(p, func() error { return s.Println(fmt.Sprintf("%s runs the newest images.", app)) })
+		return s.sayNoUpdate(ctx, rack, &p)
 	case p.Status != api.ProposalWaiting && p.Status != api.ProposalDone:
 		return p.Unfinished()
 	}
 	return s.Print(p, func() error { return s.printProposal(&p) })
+}
+
+// sayNoUpdate prints the result of an update that has found no new image.
+func (s CLI) sayNoUpdate(ctx context.Context, rack *client.Client, p *api.Proposal) error {
+	result := fmt.Sprintf("%s runs the newest images.", p.App)
+	if p.Trial != nil && p.Trial.Fetch != "" {
+		fetch, err := rack.Build(ctx, p.App, string(p.Trial.Fetch))
+		if err != nil || fetch.Unconfirmed {
+			result = fmt.Sprintf("%s was not updated: %s.", p.App, shell.OneLine(p.Cause))
+		}
+	}
+	return s.Print(p, func() error { return s.Println(result) })
 }
