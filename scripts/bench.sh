@@ -31,6 +31,7 @@ part small SLIPWAY_BENCH_SMALL ./e2e/small
 part scheduler SLIPWAY_BENCH_SCHEDULER ./scheduler
 part state SLIPWAY_BENCH_STATE ./server
 part raft SLIPWAY_BENCH_RAFT ./raftstore
+part http2 SLIPWAY_PEERS_HTTP2 ./e2e/peers TestHTTP2
 part paths SLIPWAY_BENCH_PATHS ./agent/router TestBenchPaths
 part overload SLIPWAY_BENCH_OVERLOAD ./agent/router TestBenchOverload
 part badcopy SLIPWAY_BENCH_BAD_COPY ./agent/router TestBenchBadCopy

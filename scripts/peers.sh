@@ -6,6 +6,7 @@ set -eu
 shift
 
 part containers SLIPWAY_PEERS_CONTAINERS ./e2e/peers TestContainers "$@"
+part http2 SLIPWAY_PEERS_HTTP2 ./e2e/peers TestHTTP2 "$@"
 part requests SLIPWAY_PEERS_REQUESTS ./e2e/peers TestRequests "$@"
 
 table

@@ -36,7 +36,7 @@ var sitePage = strings.Repeat("0123456789", 100)
 
 // Site is a backend, and the proxies in front of it. All of them do the same work: they choose the backend by the host
 // name, keep their connections to it open, tell it the client's address and scheme, and log no requests. They have
-// one certificate, with ECDSA on P-256, and speak TLS 1.3 with AES-128. scripts/proxies.sh installs them.
+// one certificate, with ECDSA on P-256, and speak TLS 1.3 with AES-128.
 type Site struct {
 	*Machine
 	certificate string // the file, which also has the key
@@ -56,8 +56,12 @@ func (m *Machine) StartSite() *Site {
 	m.t.Helper()
 	s := &Site{Machine: m, port: 8000}
 	s.certificate = m.write("site.pem", s.selfSigned())
-	s.startOn(loadCore, "backend", s.nginx("backend", fmt.Sprintf("server { listen %s; return 200 %s; }",
-		siteBackend, sitePage))...)
+	s.startCallBackend()
+	s.startOn(loadCore, "backend", s.nginx("backend", fmt.Sprintf(`server {
+  listen %s;
+  location / { return 200 %s; }
+  location = /large { root %s; sendfile on; open_file_cache max=1; }
+}`, siteBackend, sitePage, s.Dir()))...)
 	s.awaitPage("http://" + siteBackend)
 	return s
 }
@@ -70,6 +74,9 @@ func (s *Site) StartRouter(slipwayd string) *Proxy {
 	table := api.RouteTable{Version: 1, Routes: []api.Route{{
 		Key: api.ServiceKey{App: "site", Service: "web"}, Hosts: []string{"localhost"}, Scheme: api.SchemeHTTP,
 		Timeout: time.Minute, Targets: []api.Target{{Process: "web-1", Addr: siteBackend}},
+	}, {
+		Key: api.ServiceKey{App: "site", Service: "calls"}, Hosts: []string{callHost}, Scheme: api.SchemeGRPC,
+		Timeout: time.Minute, Targets: []api.Target{{Process: "calls-1", Addr: callBackend}},
 	}}}
 	open := isolation.Table{Network: netip.MustParsePrefix("10.88.0.0/16"), SubnetBits: 24}
 	p.start(slipwayd, "router", "--socket", filepath.Join(s.Dir(), own("socket")),
@@ -99,6 +106,10 @@ frontend site
   option forwardfor
   http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)]
   use_backend web if { req.hdr(host),field(1,:) -i localhost }
+  use_backend calls if { req.hdr(host),field(1,:) -i calls.localhost }
+backend calls
+  http-reuse always
+  server one $CALLS proto h2
 backend web
   http-reuse safe
   server one $BACKEND
@@ -114,7 +125,7 @@ func (s *Site) StartNginx() *Proxy {
 server {
   listen 127.0.0.1:$PLAIN;
   listen 127.0.0.1:$SECURE ssl http2;
-  server_name localhost;
+  server_name localhost calls.localhost;
   ssl_certificate $CERTIFICATE;
   ssl_certificate_key $CERTIFICATE;
   ssl_protocols TLSv1.2 TLSv1.3;
@@ -127,7 +138,13 @@ server {
     proxy_set_header X-Forwarded-For $remote_addr;
     proxy_set_header X-Forwarded-Proto $scheme;
   }
-}`))
+  location /site.Pages/ {
+    grpc_pass grpc://calls;
+    grpc_set_header X-Forwarded-For $remote_addr;
+    grpc_set_header X-Forwarded-Proto $scheme;
+  }
+}
+upstream calls { server $CALLS; keepalive 256; keepalive_requests 1000000000; }`))
 	p.Version = s.version(command[0], "-v")
 	p.start(command...)
 	return p
@@ -178,6 +195,10 @@ https://localhost:$SECURE {
 	tls $CERTIFICATE $CERTIFICATE
 	import web
 }
+https://calls.localhost:$SECURE {
+	tls $CERTIFICATE $CERTIFICATE
+	reverse_proxy h2c://$CALLS
+}
 `)))
 	return p
 }
@@ -191,7 +212,9 @@ func (s *Site) StartTraefik() *Proxy {
   routers:
     plain: {entryPoints: [plain], rule: 'Host("localhost")', service: web}
     secure: {entryPoints: [secure], rule: 'Host("localhost")', service: web, tls: {}}
+    calls: {entryPoints: [secure], rule: 'Host("calls.localhost")', service: calls, tls: {}}
   services:
+    calls: {loadBalancer: {servers: [{url: "h2c://$CALLS"}]}}
     web: {loadBalancer: {servers: [{url: "http://$BACKEND"}]}}
 tls:
   certificates: [{certFile: $CERTIFICATE, keyFile: $CERTIFICATE}]
@@ -210,17 +233,17 @@ func (s *Site) newProxy(name string) *Proxy {
 // fill puts the ports, the backend and the certificate into a configuration.
 func (p *Proxy) fill(config string) string {
 	return strings.NewReplacer("$PLAIN", strconv.Itoa(p.ports["http"]), "$SECURE", strconv.Itoa(p.ports["https"]),
-		"$BACKEND", siteBackend, "$CERTIFICATE", p.site.certificate).Replace(config)
+		"$BACKEND", siteBackend, "$CALLS", callBackend, "$CERTIFICATE", p.site.certificate).Replace(config)
 }
 
 func (p *Proxy) url(scheme string) string {
 	return fmt.Sprintf("%s://localhost:%d/", scheme, p.ports[scheme])
 }
 
-// start runs the proxy, and waits until it serves the page with both schemes.
+// start runs the proxy, and waits until it serves the page with each of its schemes.
 func (p *Proxy) start(command ...string) {
 	p.site.t.Helper()
-	p.pid = p.site.startOn(proxyCore, fmt.Sprint(p.Name, p.ports["http"]), command...)
+	p.pid = p.site.startOn(proxyCore, fmt.Sprint(p.Name, p.ports["https"]), command...)
 	for scheme := range p.ports {
 		p.site.awaitPage(p.url(scheme))
 	}
@@ -273,7 +296,7 @@ func (p *Proxy) cpuTime(pid int) (used time.Duration) {
 }
 
 func (s *Site) tool(path string) string {
-	return filepath.Join(need.Unpacked(s.t, "caddy", "haproxy", "nginx", "wrk"), path)
+	return filepath.Join(need.Unpacked(s.t, "caddy", "haproxy", "nghttp2-client", "nginx", "wrk"), path)
 }
 
 // commandOn returns a command that runs on one core, with the libraries that were unpacked.
@@ -346,7 +369,7 @@ func (s *Site) selfSigned() string {
 		s.t.Fatal(err)
 	}
 	c := &x509.Certificate{SerialNumber: big.NewInt(1), NotBefore: time.Now().Add(-time.Hour),
-		NotAfter: time.Now().AddDate(1, 0, 0), DNSNames: []string{"localhost"}}
+		NotAfter: time.Now().AddDate(1, 0, 0), DNSNames: []string{"localhost", callHost}}
 	c.Subject.CommonName = "localhost"
 	der, err := x509.CreateCertificate(rand.Reader, c, c, key.Public(), key)
 	if err != nil {
