@@ -35,7 +35,7 @@ func newGRPCTransport() *http.Transport {
 			if err != nil {
 				return nil, dialError{err}
 			}
-			return c, nil
+			return newGRPCConn(c.(*net.TCPConn))
 		},
 		IdleConnTimeout:    targets.IdleMax,
 		DisableCompression: true,
@@ -79,6 +79,7 @@ func (f *proxyRequest) serveGRPC(host string) {
 	proxy := &httputil.ReverseProxy{
 		Rewrite:        call.rewrite,
 		Transport:      call,
+		BufferPool:     grpcBuffers{},
 		ModifyResponse: call.answered,
 		ErrorHandler:   func(_ http.ResponseWriter, r *http.Request, err error) { call.failed(r, err) },
 		ErrorLog:       log.New(io.Discard, "", 0),

@@ -184,7 +184,6 @@ func (r *Router) publicServer() *http.Server {
 			MaxConcurrentStreams: streamsMax,
 			SendPingTimeout:      30 * time.Second,
 			PingTimeout:          15 * time.Second,
-			WriteByteTimeout:     r.cfg.bounds.stall,
 		},
 		// Do not log client errors: anyone can cause them.
 		ErrorLog:                     log.New(io.Discard, "", 0),

@@ -264,6 +264,7 @@ func (r *Router) shutdown(ctx context.Context, servers []*server) {
 	for _, s := range servers {
 		wait.Go(func() {
 			if s.http.Shutdown(ctx) != nil {
+				r.clients.Abandon()
 				_ = s.http.Close()
 			}
 		})

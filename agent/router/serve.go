@@ -14,6 +14,9 @@ import (
 
 // ServeHTTP answers one request, or all that follow on its connection.
 func (r *Router) ServeHTTP(w http.ResponseWriter, req *http.Request) {
+	if req.ProtoMajor == 2 && !r.cfg.StandardHTTP {
+		clients.Batch(req)
+	}
 	if r.cfg.StandardHTTP || !r.persistent.Take(w, req, r.answer) {
 		r.answer(w, req)
 	}

@@ -29,6 +29,8 @@ type Set struct {
 	cfg   Config
 	slots chan struct{} // has one element per open connection
 	open  atomic.Int64
+	// abandoned is set by Abandon.
+	abandoned atomic.Bool
 }
 
 // New returns a Set without connections.

@@ -75,8 +75,9 @@ type conn struct {
 	clients *Set
 	last    atomic.Int64 // last change of the deadline, in Unix nanoseconds
 	gone    atomic.Bool
-	lingers atomic.Bool    // see Linger
-	turns   *sockets.Turns // nil after the first bytes
+	lingers atomic.Bool                   // see Linger
+	turns   *sockets.Turns                // nil after the first bytes
+	batch   atomic.Pointer[sockets.Batch] // nil before the first HTTP/2 request
 }
 
 // Read implements net.Conn. To parse the first messages of many clients takes milliseconds. Without a turn, that would
@@ -101,6 +102,9 @@ func Linger(r *http.Request) {
 // Close implements net.Conn.
 func (c *conn) Close() error {
 	if c.gone.CompareAndSwap(false, true) {
+		if c.draining() {
+			_ = c.batch.Load().Flush()
+		}
 		if c.lingers.Load() && c.CloseWrite() == nil {
 			c.discardInput()
 		}
@@ -126,6 +130,9 @@ func (c *conn) discardInput() {
 
 // Write implements net.Conn.
 func (c *conn) Write(p []byte) (int, error) {
+	if b := c.batch.Load(); b != nil {
+		return b.Write(p)
+	}
 	c.extend()
 	return c.Conn.Write(p)
 }
@@ -141,8 +148,11 @@ func (c *conn) SetDeadline(t time.Time) error {
 	return c.Conn.SetDeadline(t)
 }
 
-// SetWriteDeadline implements net.Conn.
+// SetWriteDeadline implements net.Conn. TLS ends the deadline before it closes, which would cut off the last batch.
 func (c *conn) SetWriteDeadline(t time.Time) error {
+	if c.draining() {
+		return nil
+	}
 	c.changed(t)
 	return c.Conn.SetWriteDeadline(t)
 }
