@@ -73,7 +73,7 @@ func (f *proxyRequest) serveGRPC(host string) {
 		last.set(time.Now().Add(grpcErrorTimeout))
 	})
 	defer last.end()
-	defer call.idle.Stop()
+	defer call.updateIdle(func() { call.over = true })
 	// No FlushInterval: ReverseProxy flushes a response of unknown length at once anyway. A response that has only
 	// trailers must not be flushed, because its headers have to end the stream.
 	proxy := &httputil.ReverseProxy{
@@ -108,6 +108,7 @@ type grpcCall struct {
 
 	requestDone, replied bool    // the request is complete, the response has begun
 	undelivered          [2]bool // by direction: data was read and is still to be delivered
+	over                 bool    // the handler has returned, but a read of the request may still end
 }
 
 // updateIdle records a change and restarts the idle timer. The route's timeout applies to a side that has data to read,
@@ -118,6 +119,10 @@ func (g *grpcCall) updateIdle(change func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	change()
+	if g.over {
+		g.idle.Stop()
+		return
+	}
 	limit := g.route.IdleTimeout
 	if g.requestDone && !g.replied && !isCall(g.r) || g.undelivered[toClient] || g.undelivered[toTarget] {
 		limit = g.route.Timeout

@@ -1,9 +1,12 @@
 package router
 
 import (
+	"context"
 	"errors"
 	"io"
 	"sync"
+
+	"slipway/agent/router/sockets"
 )
 
 // replayBuffer buffers a client's request body until a process responds, so that it can be sent again. A previous
@@ -35,6 +38,7 @@ func (r *replayBuffer) body() (io.ReadCloser, error) {
 		return nil, errNotKept
 	}
 	r.newest = &body{replayBuffer: r}
+	r.newest.attempt, r.newest.end = context.WithCancel(context.Background())
 	return r.newest, nil
 }
 
@@ -49,13 +53,40 @@ func (r *replayBuffer) stop() {
 type body struct {
 	*replayBuffer
 	at int // position in kept
+
+	attempt context.Context // done when the body is closed
+	end     context.CancelFunc
 }
 
-// Close does nothing, because the next attempt may need the body.
-func (b *body) Close() error { return nil }
+// Close interrupts Read: the transport does not report the end of a stream while it is reading the request, and a client
+// may be silent for ever. The source stays open, because the next attempt may need it.
+func (b *body) Close() error { b.end(); return nil }
 
-// Read implements io.Reader.
+// Read implements io.Reader. A read of the source cannot be interrupted, so it has its own goroutine and buffer. If it
+// is left behind, it ends with the client's next data or with the request.
 func (b *body) Read(p []byte) (int, error) {
+	if b.attempt.Err() != nil {
+		return 0, io.ErrClosedPipe
+	}
+	lent, done := sockets.GetBuffer(), make(chan struct{})
+	buf := (*lent)[:min(len(p), cap(*lent))]
+	var n int
+	var err error
+	go func() {
+		defer close(done)
+		n, err = b.read(buf)
+	}()
+	select {
+	case <-done:
+		defer sockets.PutBuffer(lent)
+		return copy(p, buf[:n]), err
+	case <-b.attempt.Done():
+		return 0, io.ErrClosedPipe
+	}
+}
+
+// read reads from the buffer, or else waits for the source.
+func (b *body) read(p []byte) (int, error) {
 	if n, err := b.replayed(p); n > 0 || err != nil {
 		return n, err
 	}
@@ -85,6 +116,9 @@ func (b *body) Read(p []byte) (int, error) {
 func (b *body) replayed(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if b.attempt.Err() != nil { // a later attempt may have dropped kept
+		return 0, io.ErrClosedPipe
+	}
 	if b.at == len(b.kept) {
 		return 0, b.err
 	}
