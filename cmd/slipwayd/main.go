@@ -29,9 +29,13 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if err := run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr); err != nil {
-		fmt.Fprintln(os.Stderr, "slipwayd:", err)
+		out := withPriorities(os.Stderr)
+		if errors.Is(err, errShutDown) { // the operator has asked for it
+			out = os.Stderr
+		}
+		fmt.Fprintln(out, "slipwayd:", err)
 		if ctx.Err() == nil && (errors.Is(err, errRestart) || errors.Is(err, server.ErrMoved)) {
-			fmt.Fprintln(os.Stderr, "slipwayd: restart:", restart())
+			fmt.Fprintln(out, "slipwayd: restart:", restart())
 		}
 		stop()
 		os.Exit(exitCode(err))
@@ -77,6 +81,7 @@ func rootCommand() *cobra.Command {
 		wireGuardCommand(),
 		simCommand(), check.Command(), setupCommand(), restoreCommand(), recoverCommand(), adminTokenCommand(),
 		drillCommand(), scratchCommand(), joinCommand(), standInCommand(), drainCommand(), leaseGuardCommand(),
+		aptPinCommand(),
 		&cobra.Command{
 			Use: "builder", Short: "Build images; started by the agent", Hidden: true, Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error { return build.ChildMain(cmd.Context(), cmd.InOrStdin()) },
@@ -91,7 +96,7 @@ func rootCommand() *cobra.Command {
 
 // newLogger logs to a file, or to stderr when path is empty. A disk that hangs does not hold up the callers.
 func newLogger(path string, debug bool) (*slog.Logger, error) {
-	out := io.Writer(os.Stderr)
+	out := withPriorities(os.Stderr)
 	if path != "" {
 		f, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o640)
 		if err != nil {
