@@ -112,8 +112,9 @@ deb:
 	$(GO) build -ldflags '$(LDFLAGS)' -o '$(OUT)/' ./cmd/slipway ./cmd/slipwayd ./cmd/sliplog ./cmd/slipbox
 	@scripts/deb.sh '$(VERSION)' '$(OUT)' '$(OUT)'
 
-## release: packages, the command line for each system and their checksums, in bin/release
+## release: packages, the CLI for each system, the installer and an apt repository, in bin/release; SIGNING_KEY=ID signs them
 release:
+	@scripts/install.sh apt-ftparchive $(if $(SIGNING_KEY),gpg gpg-agent)
 	@scripts/release.sh '$(VERSION)' bin/release
 
 ## reproducible: build the release twice from nothing, and compare the bytes

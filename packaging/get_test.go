@@ -37,6 +37,9 @@ func TestTheInstallScript(t *testing.T) {
 	if !strings.HasPrefix(before, "slipway v1.2.3 linux/") || !strings.Contains(before, "slipway_1.2.3_arm64.deb") {
 		t.Errorf("it has installed %s", before)
 	}
+	if strings.Contains(before, "darwin") {
+		t.Errorf("it has downloaded the CLI of another system: %s", before)
+	}
 	mustRun(t, "sh", "-c", `echo more >>"$1/slipway_1.2.3_arm64.deb"`, "sh", served)
 	if said, err := get(""); err == nil || !strings.Contains(said, "slipway_1.2.3_arm64.deb has another checksum") {
 		t.Errorf("a damaged file: %v: %s", err, said)
@@ -46,5 +49,22 @@ func TestTheInstallScript(t *testing.T) {
 	}
 	if after := has(); after != before {
 		t.Errorf("failures have changed it to %s", after)
+	}
+}
+
+func TestTheInstallScriptRefusesWrongOptions(t *testing.T) {
+	for line, want := range map[string]string{
+		"--domain":                       "is not a domain",
+		"--domain --email a@example.com": "is not a domain",
+		"--domain=https://example.com":   "is not a domain",
+		"--email a@example.com":          "need --domain",
+		"--domain a.test --email ops":    "is not an address",
+		"--domain a.test --cli-only":     "does not go with",
+		"--domian=a.test":                "there is no option --domian",
+	} {
+		said, err := command(t.Context(), "sh", append([]string{"packaging/get.sh"}, strings.Fields(line)...)...)
+		if err == nil || !strings.Contains(said, want) {
+			t.Errorf("%s: %v: %s", line, err, said)
+		}
 	}
 }

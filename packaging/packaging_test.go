@@ -278,9 +278,9 @@ func TestInstall(t *testing.T) {
 	}
 }
 
-// TestScriptsStopNoContainer runs the scripts of the package with a systemctl that only records its arguments, and
-// looks for anything that could end a container.
-func TestScriptsStopNoContainer(t *testing.T) {
+// TestOnlyARemovalStopsContainers runs the scripts of the package with a systemctl and a slipwayd that only record their
+// arguments.
+func TestOnlyARemovalStopsContainers(t *testing.T) {
 	for _, c := range []struct {
 		script string
 		args   []string
@@ -289,7 +289,11 @@ func TestScriptsStopNoContainer(t *testing.T) {
 		{"postinst", []string{"configure", ""}, []string{"daemon-reload"}},
 		{"postinst", []string{"configure", "1.0"}, []string{"daemon-reload", "--no-block try-restart slipway-server.service slipway-agent.service"}},
 		{"prerm", []string{"upgrade", "1.1"}, nil},
-		{"prerm", []string{"remove"}, []string{"stop slipway-agent.service slipway-server.service slipway-drain.service"}},
+		{"prerm", []string{"remove"}, []string{
+			"--quiet is-enabled slipway-server.service", "--quiet is-enabled slipway-agent.service",
+			"--quiet is-active slipway-agent.service", "drain", "disable --now slipway-agent.service slipway-server.service",
+			"stop slipway-drain.service", "down --dir /var/lib/slipway",
+		}},
 		{"postrm", []string{"upgrade", "1.1"}, []string{"daemon-reload"}},
 	} {
 		text, err := os.ReadFile(filepath.Join("deb", c.script))
@@ -304,6 +308,8 @@ func TestScriptsStopNoContainer(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, "systemctl"), []byte("#!/bin/sh\necho \"$*\" >>"+notes+"\n"), 0o755); err != nil {
 			t.Fatal(err)
 		}
+		mustRun(t, "ln", "-s", "systemctl", dir+"/slipwayd")
+		mustRun(t, "mkdir", "-p", dir+"/etc/slipway")
 		// The script must not see the systemd and the files of this machine.
 		text = bytes.ReplaceAll(text, []byte("/run/systemd/system"), []byte(dir))
 		text = bytes.ReplaceAll(text, []byte("${DPKG_ROOT:-}/"), []byte(dir+"/"))

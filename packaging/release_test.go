@@ -31,7 +31,7 @@ const epoch = 1_700_000_000
 func checkout(t *testing.T) string {
 	t.Helper()
 	need.Program(t, "dpkg-deb")
-	need.Program(t, "make")
+	need.Program(t, "make", "apt-ftparchive")
 	dir := t.TempDir()
 	mustRun(t, "cp", "-r", "Makefile", "README.md", "LICENSE", "CHANGELOG.md", "docs", "packaging", "scripts", dir)
 	if err := os.WriteFile(filepath.Join(dir, "go"), []byte(standInGo), 0o755); err != nil {

@@ -74,11 +74,14 @@ output usr/share/man/man1/slipway.1 scripts/man.sh docs/reference/cli.md 1 "$ver
 output usr/share/man/man8/slipwayd.8 scripts/man.sh docs/reference/slipwayd.md 8 "$version"
 gzip -9n "$root"/usr/share/man/man?/*
 
+# This is no conffile either, so that it goes away with the program that it runs.
+output etc/apt/apt.conf.d/60slipway cat packaging/deb/apt.conf
+
 install -d "$root/DEBIAN"
 for script in postinst prerm postrm; do
 	install -m 0755 "packaging/deb/$script" "$root/DEBIAN/$script"
 done
-(cd "$root" && find usr lib -type f -print0 | LC_ALL=C sort -z | xargs -0 md5sum) >"$root/DEBIAN/md5sums"
+(cd "$root" && find etc usr lib -type f -print0 | LC_ALL=C sort -z | xargs -0 md5sum) >"$root/DEBIAN/md5sums"
 # containerd.io of Docker Engine has containerd and runc. It conflicts with Debian's, and provides them without a version.
 cat >"$root/DEBIAN/control" <<TXT
 Package: slipway
@@ -86,7 +89,7 @@ Version: $version
 Architecture: $arch
 Maintainer: Slipway maintainers <maintainers@slipway.invalid>
 Installed-Size: $(find "$root" -type f -printf '%s\n' | awk '{ k += int(($1 + 1023) / 1024) } END { print k }')
-Depends: containerd (>= 1.6) | containerd.io (>= 1.6), runc (>= 1.1) | containerd.io (>= 1.6), nftables, iproute2, util-linux
+Depends: containerd (>= 1.6) | containerd.io (>= 1.6), runc (>= 1.1) | containerd.io (>= 1.6), nftables, iproute2
 Recommends: apparmor, crun (>= 1.21), git, tini, chrony | time-daemon
 Section: admin
 Priority: optional

@@ -9,6 +9,7 @@ debian_package() {
 	/*) debian_package "${1##*/}" ;;
 	bash_completion) echo bash-completion ;;
 	dpkg-deb) echo dpkg ;;
+	apt-ftparchive) echo apt-utils ;;
 	nft) echo nftables ;;
 	node) echo nodejs ;;
 	ip) echo iproute2 ;;

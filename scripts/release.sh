@@ -1,8 +1,8 @@
 #!/bin/sh
 # Builds all that can be published:
 #   scripts/release.sh VERSION OUT
-# replaces the directory OUT. The same source and tools give the same bytes. RELEASE_URL is where it will be
-# published, for install.sh.
+# replaces the directory OUT. The same source and tools give the same bytes, except for the signatures. index.sh
+# explains RELEASE_URL, APT_URL and SIGNING_KEY.
 set -eu
 version=$1 out=$2
 cd "$(dirname "$0")/.."
@@ -12,6 +12,11 @@ export LC_ALL=C
 # No setting of this machine may reach the programs.
 export CGO_ENABLED=0 GOAMD64=v1 GOARM64=v8.0 GOFLAGS='-trimpath -buildvcs=false'
 unset GOOS GOARCH GOEXPERIMENT
+
+if [ -n "${SIGNING_KEY:-}" ] && ! echo test | gpg --batch --local-user "$SIGNING_KEY" --sign >/dev/null; then
+	echo "gpg cannot sign with SIGNING_KEY=$SIGNING_KEY; take a fingerprint from: gpg --list-secret-keys" >&2
+	exit 1
+fi
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -34,8 +39,7 @@ for arch in amd64 arm64; do
 	build darwin $arch slipway "$work/out/slipway-darwin-$arch"
 	build windows $arch slipway "$work/out/slipway-windows-$arch.exe"
 done
-sed "s|@URL@|${RELEASE_URL:-}|" packaging/get.sh >"$work/out/install.sh"
-(cd "$work/out" && sha256sum install.sh slipway* >SHA256SUMS)
+scripts/index.sh "$work/out"
 
 # A build that fails leaves the last release as it is.
 rm -rf "$out"

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -32,6 +33,7 @@ type setup struct {
 	clients         string // a second address of a server; "" for none
 	network         string // of the processes; "" for the default
 	etc, data       string // directories of the package
+	templates       string // the directory with the settings as the package has them
 	out             io.Writer
 	// run runs a program with stdin as its input, and returns its output.
 	run func(ctx context.Context, stdin, program string, args ...string) (string, error)
@@ -39,7 +41,7 @@ type setup struct {
 
 // packageSetup returns a setup with the directories of the package.
 func packageSetup() setup {
-	return setup{etc: "/etc/slipway", data: "/var/lib/slipway", run: runProgram}
+	return setup{etc: "/etc/slipway", data: "/var/lib/slipway", templates: "/usr/share/slipway", run: runProgram}
 }
 
 func setupCommand() *cobra.Command {
@@ -49,8 +51,8 @@ func setupCommand() *cobra.Command {
 		Long: "Set up a rack on this machine, with a server and a node that run as systemd\n" +
 			"services and start at boot. Apps are served on ports 80 and 443 at\n" +
 			"<app>.<domain>. You can add more machines later with `slipwayd join`.\n\n" +
-			"You need root, and the Slipway package (`make deb`) must be installed. If the\n" +
-			"command is interrupted, run it again to continue.",
+			"You need root, and the Slipway package must be installed. If the command is\n" +
+			"interrupted, run it again to continue.",
 		Example: "  slipwayd setup --domain apps.example.com",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s.out = cmd.OutOrStdout()
@@ -129,6 +131,10 @@ func (s *setup) checkMachine() error {
 
 // make creates the rack, and says how to use it.
 func (s *setup) make(ctx context.Context) error {
+	if exists(filepath.Join(s.data, "machine", machine.IdentityFile)) && !exists(filepath.Join(s.data, "server", "raft")) {
+		return api.Errorf(api.CodeConflict, "this machine is already a node of a rack, so no new rack is created; "+
+			"to reuse it, first run: slipway nodes remove NODE --clean")
+	}
 	if _, err := s.startAll(ctx); err != nil {
 		return err
 	}
@@ -187,7 +193,10 @@ func (s *setup) start(ctx context.Context, name, identity, enter, addresses, fla
 		return fmt.Errorf("read the settings: %w", err)
 	}
 	settings := map[string]string{"ADDRESSES": addresses, "START": enter, "FLAGS": withFlags(string(text), flags)}
-	if known { // the operator may have changed its settings
+	template, _ := os.ReadFile(filepath.Join(s.templates, name+".env")) // without it, the settings count as changed
+	if known && bytes.Equal(text, template) {                           // apt purge has kept the data, but not the settings
+		settings["START"] = ""
+	} else if known { // the operator may have changed its settings
 		fmt.Fprintf(s.out, "This machine already has a %s; its settings in %s are kept.\n", name, file)
 		settings = map[string]string{"START": ""}
 	}

@@ -46,6 +46,8 @@ func systemctl(args []string) error {
 			if _, err := os.Stat(u.file("ready")); err != nil || u.pid() == 0 {
 				return errors.New("inactive")
 			}
+		case verb == "is-enabled":
+			failed = errors.Join(failed, disabled)
 		case verb == "enable":
 			failed = errors.Join(failed, os.WriteFile(u.enabled(), nil, 0o644), u.start())
 		case verb == "stop":

@@ -48,12 +48,15 @@ func (l *lab) byHand() {
 }
 
 // TestUpgradeAndRebootUnderLoad: a rack of the last release is upgraded, and all its machines are patched and rebooted.
-// No request fails, although the connection breaks in each step.
+// No request fails, although the connection breaks in each step, and the upgrade restarts no database.
 func TestUpgradeAndRebootUnderLoad(t *testing.T) {
 	need.Long(t)
 	l := newLab(t, 6)
 	l.byHand()
 	l.deploy("shop", 5)
+	sql := l.ledger()
+	sql("CREATE TABLE kept AS SELECT 42 AS answer")
+	started := sql("SELECT pg_postmaster_start_time()")
 	load := l.loaded("shop", l.boxes[1:])
 	processes := func() (ids []string) {
 		for line := range strings.Lines(l.must("ps", "-a", "shop")) {
@@ -77,9 +80,10 @@ func TestUpgradeAndRebootUnderLoad(t *testing.T) {
 		l.must("rack", "upgrade", "--finish")
 	}
 
-	sql := l.ledger()
-	sql("CREATE TABLE kept AS SELECT 42 AS answer")
-	load.unharmed("a deployment")
+	if now := sql("SELECT pg_postmaster_start_time()"); now != started {
+		t.Errorf("the upgrade has restarted the database: it started at %s, and before at %s", now, started)
+	}
+	load.unharmed("the end of the upgrade")
 	defer func() {
 		events := l.must("events", "--last", "1000", "-a", "ledger")
 		if got := sql("SELECT answer FROM kept"); !strings.Contains(got, "42") || !strings.Contains(events, "switch.done") {

@@ -39,7 +39,11 @@ var releaseCheck = []stage{
 	// The remaining stages count slow requests as failures, or emulate a processor, so each has the machine to itself.
 	{name: "visitors", tests: []string{"e2e/visitors TestASampleOfFaults"}},
 	{name: "package", tests: []string{"e2e/machines TestUpgradeAndRebootUnderLoad"}},
-	{name: "Debian 13", tests: []string{"e2e/vm TestHost", "e2e/vm TestRacksOnDebian13"}, skip: "^TestHost$/^bookworm$"},
+	{name: "Debian 13", skip: "^TestHost$/^bookworm$", tests: []string{
+		"e2e/vm TestOneLineInstall",
+		"e2e/vm TestHost",
+		"e2e/vm TestRacksOnDebian13",
+	}},
 }
 
 // checkRelease runs all stages, or a part of them. A test that is skipped has not passed, as in CI.

@@ -39,7 +39,8 @@ fi
 
 before=
 [ ! -e "$to/usr/bin/slipwayd" ] || before=yes
-find files -type f | while read -r file; do
+# The files in /etc are only for apt.
+find files -type f ! -path 'files/etc/*' | while read -r file; do
 	path=${file#files}
 	case $path in /lib/*) path=/usr$path ;; esac
 	mode=0644

@@ -9,6 +9,7 @@ uninstall() {
 	rm -rf $cache $added $added.before
 	[ $keep != all ] || return 0
 	rm -rf /etc/slipway/*.env /etc/slipway/*.token /etc/slipway/boot.sh
+	rm -f /etc/apt/sources.list.d/slipway.sources /etc/apt/keyrings/slipway.gpg
 	rmdir /etc/slipway/home /etc/slipway 2>/dev/null || true
 	[ -d $data ] || return 0
 	set -- $data/ -mindepth 1 -maxdepth 1 ! -name lost+found

@@ -1,0 +1,124 @@
+package vm
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"slipway/e2e/need"
+	"slipway/e2e/signing"
+)
+
+const (
+	releaseURL = "http://127.0.0.1:8000"
+	oneLine    = "curl -fsSL " + releaseURL + "/install.sh | sh -s -- --domain apps.test"
+	serve      = "systemd-run -q --unit releases busybox httpd -f -p 127.0.0.1:8000 -h /srv/release; " +
+		"curl -fs --retry 10 --retry-connrefused -o /dev/null " + releaseURL + "/Release"
+	askShop = "curl -fsk --max-time 10 --resolve web.shop.apps.test:443:127.0.0.1 https://web.shop.apps.test/"
+	// leftovers prints what a rack runs or has set up, apart from its files.
+	leftovers = `pgrep -l 'slip|postgres|containerd-shim'; nft list tables; ip -br link | grep -vE '^(lo|eth0) '
+		ss -Hltn '( sport = :80 or sport = :443 )'; find /etc/systemd/system -name 'slipway*'`
+)
+
+const smallShop = `resources:
+  database: {type: postgres, options: {version: 15, cpu: 100, mem: 256}}
+services:
+  web:
+    image: busybox
+    command: [sh, -c, "sleep 3; echo hello >/data/index.html; trap exit TERM; httpd -f -p 3000 -h /data & wait"]
+    port: 3000
+    volumes: [/data]
+    resources: [database]
+    health: {path: /, timeout: 20, interval: 21, grace: 0}
+    scale: {count: 1, cpu: 50, memory: 64}
+    hooks: {before-promote: [sh, -c, "test -n \"$DATABASE_URL\""]}
+`
+
+// TestOneLineInstall follows a server through the life of its package, from a signed release on a web server.
+func TestOneLineInstall(t *testing.T) {
+	need.Long(t)
+	need.Containers(t)
+	need.Program(t, "qemu-system-x86_64", "qemu-img", "mmdebstrap", "mkfs.ext4", "ssh", "ss", "apt-ftparchive")
+	key := signing.NewKey(t)
+	m := newMachine(t, filepath.Join(need.Repository(t), ".vm"), "trixie", "vm", "10.0.2.15", t.TempDir())
+	p, later := pair{one: m, deb: pack(t, "v0.0.1")}, pack(t, "v0.0.2")
+	boot(t, m)
+	publish(t, m, p.deb, key)
+	m.run(t, serve)
+	refusesTampering(t, m)
+	says(t, m.run(t, oneLine), "The rack is ready", "https://10.0.2.15:7421/console/sign-in#")
+
+	write(t, filepath.Join(m.home, "ca.pem"), m.run(t, "cat /var/lib/slipway/server/machine/trust.pem"))
+	m.outside(t, filepath.Join(filepath.Dir(p.deb), "slipway"), "login", fmt.Sprint("127.0.0.1:", m.api), "--ca", "ca.pem",
+		"--token", m.run(t, "cat /var/lib/slipway/server/admin.token"))
+	m.push(t, p.deb, "busybox", "postgres")
+	write(t, filepath.Join(m.home, "shop/slipway.yml"), smallShop)
+	p.cli(t, "deploy", "shop")
+	p.sql(t, "CREATE TABLE orders AS SELECT 42 AS n")
+	p.sh(t, "web", "echo kept >/data/file")
+
+	publish(t, m, later, key)
+	p.aptUpgrade(t)
+	m.script(t, "reboot")
+	p.hasItsData(t, "a reboot")
+	m.run(t, serve)
+
+	for _, way := range [][2]string{{"remove", "apt-get install -qy slipway"}, {"purge", oneLine}} {
+		m.run(t, "apt-get -qy "+way[0]+" slipway")
+		if left := m.run(t, leftovers); left != "" {
+			t.Errorf("apt-get %s has left:\n%s", way[0], left)
+		}
+		m.run(t, way[1])
+		p.hasItsData(t, "apt-get "+way[0])
+	}
+	m.run(t, "journalctl -q -t slipwayd -p warning..warning -o cat | grep -q level=WARN")
+	m.run(t, "! journalctl -q -t slipwayd -p warning -o cat | grep level=INFO")
+}
+
+// publish replaces the release on the machine's web server with one that has only this package.
+func publish(t *testing.T, m machine, deb string, key []string) {
+	dir := filepath.Join(t.TempDir(), "release")
+	index := exec.Command("sh", "-ec", `mkdir "$1"; cp "$2" "$1"; ../../scripts/index.sh "$1"`, "sh", dir, deb)
+	index.Env = append(append(os.Environ(), key...), "RELEASE_URL="+releaseURL)
+	if out, err := index.CombinedOutput(); err != nil {
+		t.Fatalf("index.sh: %v\n%s", err, out)
+	}
+	m.run(t, "rm -f /srv/release/*")
+	m.script(t, "copy", dir, "/srv")
+}
+
+// refusesTampering changes the package, and then its checksum too.
+func refusesTampering(t *testing.T, m machine) {
+	const refused = "; ! (" + oneLine + ") && ! command -v slipwayd"
+	says(t, m.run(t, "cd /srv/release; cp SHA256SUMS ..; printf x | tee -a *.deb"+refused), "has another checksum")
+	says(t, m.run(t, "cd /srv/release; sha256sum install.sh *.deb >SHA256SUMS"+refused), "SHA256SUMS is not valid")
+	m.run(t, "cd /srv/release; truncate -s -1 *.deb; mv ../SHA256SUMS .")
+}
+
+// aptUpgrade upgrades under requests. Before that, apt must leave the machine alone while it knows of a second node.
+func (p pair) aptUpgrade(t *testing.T) {
+	const started, upgrade = "SELECT pg_postmaster_start_time()", "apt-get update -q && apt-get upgrade -qy"
+	m, before := p.one, p.sql(t, started)
+	says(t, m.run(t, `set -e; nodes=$(echo /run/slipway/*/net/rack.json); echo '{"peers": [{"node": "other"}]}' >/tmp/nodes
+		unshare -m sh -ec "mount --bind /tmp/nodes $nodes; `+upgrade+`"; slipwayd version`), "several machines", "v0.0.1")
+
+	end := p.load(t)
+	m.run(t, upgrade)
+	m.await(t, "120", `slipway nodes --json | jq -e '.[] | select(.status == "ready" and .version == "v0.0.2")'`)
+	m.await(t, "60", "! pgrep -f 'stand-i[n]' && test $(pgrep -fc 'slipwayd route[r]') = 1")
+	end()
+	if now := p.sql(t, started); now != before {
+		t.Errorf("the upgrade has restarted the database: it started at %s, and before at %s", now, before)
+	}
+}
+
+func (p pair) hasItsData(t *testing.T, after string) {
+	p.one.await(t, "240", askShop+` && slipway exec resource-database -a shop -- pg_isready -h 127.0.0.1`)
+	got := p.sql(t, "TABLE orders") + " " + p.sh(t, "web", "cat /data/file")
+	if strings.TrimSpace(got) != "42 kept" {
+		t.Errorf("after %s, the database and the volume have %q", after, got)
+	}
+}
