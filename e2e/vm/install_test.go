@@ -74,8 +74,17 @@ func TestOneLineInstall(t *testing.T) {
 		m.run(t, way[1])
 		p.hasItsData(t, "apt-get "+way[0])
 	}
-	m.run(t, "journalctl -q -t slipwayd -p warning..warning -o cat | grep -q level=WARN")
-	m.run(t, "! journalctl -q -t slipwayd -p warning -o cat | grep level=INFO")
+	journalHasPriorities(t, m)
+}
+
+func journalHasPriorities(t *testing.T, m machine) {
+	const journal = "journalctl -q -t slipwayd -o cat -p "
+	m.run(t, "systemd-run -q slipwayd nonsense")
+	m.await(t, "30", journal+"err | grep nonsense")
+	levels := m.run(t, journal+"info..info | grep -oE '^time=[^ ]+ level=[A-Z]+' | cut -d ' ' -f 2 | sort -u")
+	if levels != "level=INFO" {
+		t.Errorf("the lines with the priority info have %s", levels)
+	}
 }
 
 // publish replaces the release on the machine's web server with one that has only this package.
