@@ -38,7 +38,7 @@ func TestImportFromGo(t *testing.T) {
 	}
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"go.mod":  "module example.com/tool\n\ngo 1.26\n",
+		"go.mod":  "module example.com/tool\n\ngo 1.27\n",
 		"main.go": "package main\n\nimport _ \"slipway/api/client\"\n\nfunc main() {}\n",
 		"git":     "[url \"file://" + root + "\"]\n\tinsteadOf = https://git.example.com/ops/slipway.git\n\tinsteadOf = https://git.example.com/ops/slipway\n[safe]\n\tdirectory = *\n",
 	} {

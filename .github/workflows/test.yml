@@ -20,6 +20,9 @@ jobs:
         with:
           go-version-file: go.mod
           cache: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       # Without the variable CI, the tests that need Debian 12's packages are skipped instead of failing.
       - name: Test
         run: sudo env -u CI "PATH=$PATH:/usr/sbin" make test

@@ -292,7 +292,7 @@ func (b *Browser) Window(width, height int64) []byte {
 }
 
 // auditor is the package of npm that checks the accessibility of pages.
-const auditor = "axe-core@4.14.1"
+const auditor = "axe-core@4.14.2"
 
 // Audit checks the accessibility of the page as it is now, with everything that axe-core knows of WCAG 2.2 AA. It also
 // checks that the page Fits. The log of the test has what axe-core cannot decide.

@@ -46,8 +46,8 @@ func dirLayer(t *testing.T, dir, at string) (file string) {
 // pushClients puts an image into the rack with Node, rclone and the clients of all resources.
 func pushClients(r *rig.Test) {
 	t := r.T
-	modules := need.Npm(t, "@aws-sdk/client-s3@3.1194.0", "@aws-sdk/lib-storage@3.1193.0",
-		"@aws-sdk/s3-request-presigner@3.1184.0", "nodemailer@11.4.1", "pg@8.23.1", "redis@6.4.0", "mongodb@7")
+	modules := need.Npm(t, "@aws-sdk/client-s3@3.1203.0", "@aws-sdk/lib-storage@3.1203.0",
+		"@aws-sdk/s3-request-presigner@3.1203.0", "nodemailer@11.4.4", "pg@8.23.1", "redis@6.4.0", "mongodb@8")
 	pushImage(r, "clients", v1.Config{}, debianRoot(t), dirLayer(t, need.Conda(t, "nodejs=22", "rclone=1.73.3"), "usr/local"),
 		dirLayer(t, modules+"/node_modules", "node_modules"))
 }

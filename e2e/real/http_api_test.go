@@ -79,7 +79,7 @@ func TestTheHTTPAPI(t *testing.T) {
 	need.Long(t)
 	need.Program(t, "curl")
 	need.Program(t, "python3")
-	modules := need.Npm(t, "openapi-typescript@7.13.0", "openapi-fetch@0.17.0", "typescript@5.9.3", "@types/node@20",
+	modules := need.Npm(t, "openapi-typescript@7.13.0", "openapi-fetch@0.17.0", "typescript@5.9.3", "@types/node@26",
 		"@readme/openapi-parser@10.0.0")
 	u := httpUser{Test: rig.Start(t, rig.Config{Place: rig.OnLoopback, Servers: 3, Nodes: 1}), dir: t.TempDir()}
 	u.BaseImages("busybox", "postgres")

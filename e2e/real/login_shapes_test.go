@@ -22,7 +22,7 @@ import (
 func startProvider(r *rig.Test, console string) string {
 	dir, port := r.T.TempDir(), fmt.Sprint(ports.For(r.T, 1)[0])
 	must(r.T, os.CopyFS(dir, os.DirFS("testdata/provider")))
-	modules := filepath.Join(need.Npm(r.T, "oidc-provider@9.16.1"), "node_modules")
+	modules := filepath.Join(need.Npm(r.T, "oidc-provider@9.17.0"), "node_modules")
 	must(r.T, os.Symlink(modules, filepath.Join(dir, "node_modules")))
 	node := exec.CommandContext(r.T.Context(), "node", filepath.Join(dir, "provider.mjs"), port, console)
 	must(r.T, node.Start())

@@ -24,7 +24,7 @@ func enter(t *testing.T, path, text string) {
 	t.Chdir(dir)
 	t.Setenv("CI", "")
 	logs, artifacts, corpus, records = absolute("bin/logs"), absolute("bin/artifacts"), absolute("bin/fuzz"), absolute("bin/long")
-	write(t, "go.mod", "module slipway\ngo 1.26\n")
+	write(t, "go.mod", "module slipway\ngo 1.27\n")
 	write(t, ".gitignore", "/bin/\n")
 	write(t, path, "package x\nimport (\"os\"; \"testing\"; \"slipway/e2e/need\")\nvar _, _ = need.Root, os.Exit\n"+text)
 	if out, err := exec.Command("git", "init").CombinedOutput(); err != nil {

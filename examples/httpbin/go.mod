@@ -1,6 +1,6 @@
 module example.org/httpbin
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/mccutchen/go-httpbin/v2/cmd/go-httpbin
 

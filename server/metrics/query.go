@@ -183,7 +183,7 @@ func (e *Engine) queryValue(
 	ctx, cancel := context.WithTimeout(ctx, valueMax)
 	defer cancel()
 	c := &collector{engine: e, ctx: ctx, app: app, own: true, hidden: hidden}
-	q, err := e.promQL.engine.NewInstantQuery(ctx, c, promql.NewPrometheusQueryOpts(false, freshMax), query, e.cfg.Now())
+	q, err := e.promQL.engine.NewInstantQuery(ctx, c, promql.NewPrometheusQueryOpts(false, freshMax, nil), query, e.cfg.Now())
 	answer, err := queryResult(ctx, q, err)
 	switch {
 	case err != nil:
@@ -205,7 +205,7 @@ func (e *Engine) queryValue(
 // scrapeProblems says why metrics of the app are missing, as the end of a sentence; "" if nodes know of no reason.
 func (c *collector) scrapeProblems() (text string) {
 	const shownMax = 3
-	q, err := c.engine.promQL.engine.NewInstantQuery(c.ctx, c, promql.NewPrometheusQueryOpts(false, freshMax),
+	q, err := c.engine.promQL.engine.NewInstantQuery(c.ctx, c, promql.NewPrometheusQueryOpts(false, freshMax, nil),
 		`sort_desc(count by (service, problem) (scrape_problem))`, c.engine.cfg.Now())
 	answer, err := queryResult(c.ctx, q, err)
 	if err != nil {

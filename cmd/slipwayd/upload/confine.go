@@ -34,7 +34,7 @@ func confine(dir string) (string, error) {
 
 func landlock(dir string) error {
 	const firstVersion = unix.LANDLOCK_ACCESS_FS_MAKE_SYM<<1 - 1 // all that Linux 5.13 can forbid
-	handled := unix.LandlockRulesetAttr{Access_fs: firstVersion}
+	handled := unix.LandlockRulesetAttr{Handled_access_fs: firstVersion}
 	rules, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, uintptr(unsafe.Pointer(&handled)),
 		unsafe.Sizeof(handled), 0)
 	if errno != 0 {

@@ -59,5 +59,6 @@ type Conn struct{ UniversalClient }
 
 type answer[T any] interface {
 	Result() (T, error)
+	Val() T
 	Err() error
 }

@@ -1,3 +1,3 @@
 module github.com/redis/go-redis/extra/redisotel/v9
 
-go 1.26
+go 1.27.0

@@ -1,5 +1,5 @@
 module github.com/bodgit/tsig
 
-go 1.26
+go 1.27.0
 
 require github.com/miekg/dns v1.1.73
