@@ -47,12 +47,12 @@ func explain(err error, c *awsjson.Client, key string) error {
 	}
 	code := api.CodeDenied
 	switch {
+	case slices.Contains(badCredentials, no.Code): // first, because the SDK would retry with expired ones
+		text += "; give this server other credentials for AWS"
 	case c.Retries.IsErrorRetryable(err):
 		code = api.CodeUnavailable
 	case advice[no.Code] != "":
 		text += "; " + advice[no.Code]
-	case slices.Contains(badCredentials, no.Code):
-		text += "; give this server other credentials for AWS"
 	}
 	return api.Errorf(code, "%s (request %s)", text, cmp.Or(no.Request, "without an ID"))
 }
