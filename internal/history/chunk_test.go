@@ -3,6 +3,7 @@ package history
 import (
 	"math"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -40,6 +41,9 @@ func restartedByRelease(t testing.TB, points []Point, before int) *series {
 	if s.appender, err = s.chunk.Appender(); err != nil {
 		t.Fatal(err)
 	}
+	// The library of that version lost the number of free bits in the last byte, and continued with a new byte.
+	free := reflect.ValueOf(s.chunk).Elem().FieldByName("b").FieldByName("count")
+	reflect.NewAt(free.Type(), free.Addr().UnsafePointer()).Elem().SetZero()
 	s.append(points[before:])
 	return s
 }
@@ -91,7 +95,7 @@ func TestChunksOfARelease(t *testing.T) {
 		}
 	}
 	t.Logf("%d whole, %d damaged, %d of them without an error, %d missed", whole, damaged, silent, missed)
-	if whole == 0 || silent < 10*missed || 100*missed > damaged {
+	if whole == 0 || damaged == 0 || silent < 10*missed || 100*missed > damaged {
 		t.Error("too many are missed, or the cases are too kind")
 	}
 }
