@@ -58,8 +58,8 @@ type body struct {
 	end     context.CancelFunc
 }
 
-// Close interrupts Read: the transport does not report the end of a stream while it is reading the request, and a client
-// may be silent for ever. The source stays open, because the next attempt may need it.
+// Close interrupts Read: the transport does not report the end of a stream while it is reading the request, and a
+// client may be silent for ever. The source stays open, because the next attempt may need it.
 func (b *body) Close() error { b.end(); return nil }
 
 // Read implements io.Reader. A read of the source cannot be interrupted, so it has its own goroutine and buffer. If it

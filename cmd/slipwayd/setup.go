@@ -194,8 +194,8 @@ func (s *setup) start(ctx context.Context, name, identity, enter, addresses, fla
 	}
 	settings := map[string]string{"ADDRESSES": addresses, "START": enter, "FLAGS": withFlags(string(text), flags)}
 	template, _ := os.ReadFile(filepath.Join(s.templates, name+".env")) // without it, the settings count as changed
-	if known && bytes.Equal(text, template) {                           // apt purge has kept the data, but not the settings
-		settings["START"] = ""
+	if known && bytes.Equal(text, template) {
+		settings["START"] = "" // apt purge has kept the data, but not the settings
 	} else if known { // the operator may have changed its settings
 		fmt.Fprintf(s.out, "This machine already has a %s; its settings in %s are kept.\n", name, file)
 		settings = map[string]string{"START": ""}

@@ -42,7 +42,8 @@ func (e *Engine) AlertSeries(ctx context.Context, app api.AppName, query string)
 	ctx, cancel := context.WithTimeout(ctx, valueMax)
 	defer cancel()
 	c := &collector{engine: e, ctx: ctx, app: app, own: true}
-	q, err := e.promQL.engine.NewInstantQuery(ctx, c, promql.NewPrometheusQueryOpts(false, freshMax, nil), query, e.cfg.Now())
+	options := promql.NewPrometheusQueryOpts(false, freshMax, nil)
+	q, err := e.promQL.engine.NewInstantQuery(ctx, c, options, query, e.cfg.Now())
 	answer, err := queryResult(ctx, q, err)
 	if err != nil {
 		return nil, queryError(ctx, err)

@@ -183,7 +183,8 @@ func (e *Engine) queryValue(
 	ctx, cancel := context.WithTimeout(ctx, valueMax)
 	defer cancel()
 	c := &collector{engine: e, ctx: ctx, app: app, own: true, hidden: hidden}
-	q, err := e.promQL.engine.NewInstantQuery(ctx, c, promql.NewPrometheusQueryOpts(false, freshMax, nil), query, e.cfg.Now())
+	options := promql.NewPrometheusQueryOpts(false, freshMax, nil)
+	q, err := e.promQL.engine.NewInstantQuery(ctx, c, options, query, e.cfg.Now())
 	answer, err := queryResult(ctx, q, err)
 	switch {
 	case err != nil:
