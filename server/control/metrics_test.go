@@ -2,6 +2,7 @@ package control_test
 
 import (
 	"context"
+	"encoding/hex"
 	"io"
 	"log/slog"
 	"math"
@@ -9,8 +10,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"slipway/api"
 	"slipway/api/pb"
@@ -322,18 +321,16 @@ type damagedNodes struct{ metricNodes }
 
 // OpenStream implements control.Agents.
 func (n damagedNodes) OpenStream(ctx context.Context, node api.NodeID, open *pb.Open) (control.Stream, error) {
-	chunk := chunkenc.NewXORChunk()
-	for i := range 20 {
-		if i == 5 {
-			chunk.Reset(slices.Clone(chunk.Bytes()))
-		}
-		appender, err := chunk.Appender()
-		if err != nil {
-			break // it cannot read its own chunk any more
-		}
-		appender.Append(0, now.Add(-time.Hour).UnixMilli()+int64(10_000*i+i%3), float64(i))
+	// The values 0, 1, 2 and so on, from an hour before now, with a restart after the fifth.
+	chunk, err := hex.DecodeString("0014809ee6a5c2680000000000000000914e8ffc00000000000013ff80000000000005ffec0010000000000001000700" +
+		"0c00000000000000400080000000000017ffb00040000000000005ffec00180000000000017ffb00180000000000005f" +
+		"fd400640000000000017ff1001a0000000000005ffbc006c0000000000017fe7001c0000000000005ff9400740000000" +
+		"000017fe3001e0000000000005ff6c007c0000000000017fd900100000000000005ff5c00420000000000017fcf00110" +
+		"000000000005ff340046000000000000")
+	if err != nil {
+		return nil, err
 	}
-	bad := []history.Series{{Labels: []string{"__name__", "jobs", "app", "shop", "queue", "mail"}, Chunk: chunk.Bytes()}}
+	bad := []history.Series{{Labels: []string{"__name__", "jobs", "app", "shop", "queue", "mail"}, Chunk: chunk}}
 	stream, err := n.metricNodes.OpenStream(ctx, node, open)
 	if err != nil {
 		return nil, err
