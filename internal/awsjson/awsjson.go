@@ -77,7 +77,7 @@ func (c *Client) Send(ctx context.Context, r Request) (answer []byte, request st
 	for attempt := 1; ; attempt++ {
 		answer, request, err = c.try(ctx, r)
 		if err == nil || ctx.Err() != nil || c.Retries == nil || attempt >= c.Retries.MaxAttempts() ||
-			!c.Retries.IsErrorRetryable(err) {
+			!c.Retries.IsErrorRetryable(err) || hasExpiredKeys(err) {
 			return answer, request, err
 		}
 		release, spent := c.Retries.GetRetryToken(ctx, err)
@@ -92,6 +92,13 @@ func (c *Client) Send(ctx context.Context, r Request) (answer []byte, request st
 		}
 		_ = release(nil) // it only gives the token back
 	}
+}
+
+// hasExpiredKeys reports whether AWS has refused expired keys. The SDK retries that, because it fetches new keys first.
+// This client would send the same ones again.
+func hasExpiredKeys(err error) bool {
+	no, refused := RefusalOf(err)
+	return refused && (no.Code == "ExpiredToken" || no.Code == "ExpiredTokenException")
 }
 
 // try sends a request once.
