@@ -115,7 +115,7 @@ install_server() {
 	[ -z "$email" ] || slipway rack certs authority set --email "$email" </dev/null ||
 		fail "the rack runs, but without certificates; try again with: slipway rack certs authority set --email $email"
 	echo "This is your link to the web console. For a new one, run: slipway console"
-	slipway console </dev/null
+	slipway console </dev/null || fail "the rack runs, but there is no link; log in as shown above, and run: slipway console"
 }
 
 install_package() {

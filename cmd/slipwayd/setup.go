@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/netip"
@@ -131,14 +132,21 @@ func (s *setup) checkMachine() error {
 
 // make creates the rack, and says how to use it.
 func (s *setup) make(ctx context.Context) error {
-	if exists(filepath.Join(s.data, "machine", machine.IdentityFile)) && !exists(filepath.Join(s.data, "server", "raft")) {
+	main := filepath.Join(s.data, "server")
+	existed := exists(filepath.Join(main, "raft"))
+	if !existed && exists(filepath.Join(s.data, "machine", machine.IdentityFile)) {
 		return api.Errorf(api.CodeConflict, "this machine is already a node of a rack, so no new rack is created; "+
 			"to reuse it, first run: slipway nodes remove NODE --clean")
 	}
-	if _, err := s.startAll(ctx); err != nil {
+	_, err := s.startAll(ctx)
+	if existed && errors.Is(err, errNoLogin) { // its first token may have been revoked, or a restore has left it out
+		fmt.Fprintf(s.out, "\nThe rack runs, and your own tokens still work. To log in on this machine, run:\n"+
+			"  slipwayd admin-token | slipway login %s:7420 --ca %s\n", s.address, filepath.Join(main, server.TrustFile))
+		return nil
+	}
+	if err != nil {
 		return err
 	}
-	main := filepath.Join(s.data, "server")
 	fmt.Fprintf(s.out, `
 The rack is ready. Point *.%[1]s to this machine, then deploy an app from its directory:
   slipway deploy
@@ -149,6 +157,9 @@ To use the rack from your own computer, copy these two files there, then log in.
 `, s.domain, cmp.Or(s.clients, s.address)+":7420", filepath.Join(main, server.TrustFile), filepath.Join(main, server.AdminTokenFile))
 	return nil
 }
+
+// errNoLogin means that both services run, but the rack's first token did not log this machine's CLI in.
+var errNoLogin = errors.New("log in with the initial admin token")
 
 // startAll runs the steps in order. A step that was done before changes nothing.
 func (s *setup) startAll(ctx context.Context) (access client.Context, err error) {
@@ -162,19 +173,19 @@ func (s *setup) startAll(ctx context.Context) (access client.Context, err error)
 	if err != nil {
 		return access, err
 	}
-	trust, token := filepath.Join(main, server.TrustFile), filepath.Join(main, server.AdminTokenFile)
-	access, err = readAccess(addr, trust, token)
-	if err != nil {
-		return access, err
-	}
-	if _, err := s.run(ctx, access.Token, "slipway", "login", addr, "--ca", trust); err != nil {
-		return access, err
-	}
 	fmt.Fprintln(s.out, "Starting the node...")
 	join := "--join " + addr + " --token-file " + filepath.Join(main, server.JoinAgentTokenFile)
 	if err := s.start(ctx, "agent", filepath.Join(s.data, "machine"), join,
 		"--node-addr "+s.address+" --router-host 0.0.0.0", "--http 80 --https 443"); err != nil {
 		return access, err
+	}
+	trust, token := filepath.Join(main, server.TrustFile), filepath.Join(main, server.AdminTokenFile)
+	access, err = readAccess(addr, trust, token)
+	if err == nil {
+		_, err = s.run(ctx, access.Token, "slipway", "login", addr, "--ca", trust)
+	}
+	if err != nil {
+		return access, fmt.Errorf("%w: %w", errNoLogin, err)
 	}
 	return access, awaitNode(ctx, access)
 }

@@ -28,7 +28,7 @@ const smallShop = `resources:
 services:
   web:
     image: busybox
-    command: [sh, -c, "sleep 3; echo hello >/data/index.html; trap exit TERM; httpd -f -p 3000 -h /data & wait"]
+    command: [sh, -c, "sleep 3; echo hello >/data/index.html; trap 'echo stopped >/data/end; exit' TERM; httpd -f -p 3000 -h /data & wait"]
     port: 3000
     volumes: [/data]
     resources: [database]
@@ -66,13 +66,20 @@ func TestOneLineInstall(t *testing.T) {
 	p.hasItsData(t, "a reboot")
 	m.run(t, serve)
 
-	for _, way := range [][2]string{{"remove", "apt-get install -qy slipway"}, {"purge", oneLine}} {
-		m.run(t, "apt-get -qy "+way[0]+" slipway")
+	for _, way := range []struct{ remove, back string }{
+		{"systemctl stop slipway-agent slipway-server; apt-get -qy remove slipway", "apt-get install -qy slipway"},
+		{"apt-get -qy purge slipway", oneLine},
+	} {
+		p.sh(t, "web", "rm -f /data/end")
+		m.run(t, way.remove)
 		if left := m.run(t, leftovers); left != "" {
-			t.Errorf("apt-get %s has left:\n%s", way[0], left)
+			t.Errorf("%s has left:\n%s", way.remove, left)
 		}
-		m.run(t, way[1])
-		p.hasItsData(t, "apt-get "+way[0])
+		if m.run(t, "find /var/lib/slipway/node/volumes -name end") == "" {
+			t.Errorf("%s did not give the app its stop signal", way.remove)
+		}
+		m.run(t, way.back)
+		p.hasItsData(t, way.remove)
 	}
 	journalHasPriorities(t, m)
 }
