@@ -77,8 +77,9 @@ set_option() {
 
 install_cli() {
 	cli=slipway-$system-$arch prefix=${PREFIX:-$HOME/.local}
-	home=$prefix/share/slipway
 	mkdir -p "$prefix/share" "$prefix/bin"
+	prefix=$(cd "$prefix" && pwd)
+	home=$prefix/share/slipway
 	begin "$home.XXXXXX"
 	for name in $cli $([ -z "$packages" ] || listed 'slipway_.*'); do
 		fetch "$name"

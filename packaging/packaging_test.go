@@ -291,8 +291,8 @@ func TestOnlyARemovalStopsContainers(t *testing.T) {
 		{"prerm", []string{"upgrade", "1.1"}, nil},
 		{"prerm", []string{"remove"}, []string{
 			"--quiet is-enabled slipway-server.service", "--quiet is-enabled slipway-agent.service",
-			"--quiet is-active slipway-agent.service", "drain", "disable --now slipway-agent.service slipway-server.service",
-			"stop slipway-drain.service", "down --dir /var/lib/slipway",
+			"--quiet is-active slipway-agent.service", "drain",
+			"stop slipway-agent.service slipway-server.service slipway-drain.service", "down --dir /var/lib/slipway",
 		}},
 		{"postrm", []string{"upgrade", "1.1"}, []string{"daemon-reload"}},
 	} {

@@ -138,11 +138,14 @@ func (s *setup) make(ctx context.Context) error {
 		return api.Errorf(api.CodeConflict, "this machine is already a node of a rack, so no new rack is created; "+
 			"to reuse it, first run: slipway nodes remove NODE --clean")
 	}
-	_, err := s.startAll(ctx)
+	access, err := s.startAll(ctx)
 	if existed && errors.Is(err, errNoLogin) { // its first token may have been revoked, or a restore has left it out
 		fmt.Fprintf(s.out, "\nThe rack runs, and your own tokens still work. To log in on this machine, run:\n"+
 			"  slipwayd admin-token | slipway login %s:7420 --ca %s\n", s.address, filepath.Join(main, server.TrustFile))
 		return nil
+	}
+	if err == nil {
+		err = s.noteKeptDomain(ctx, access)
 	}
 	if err != nil {
 		return err
@@ -155,6 +158,23 @@ It answers at https://<app>.%[1]s.
 To use the rack from your own computer, copy these two files there, then log in. The second one is secret:
   slipway login %[2]s --ca %[3]s < %[4]s
 `, s.domain, cmp.Or(s.clients, s.address)+":7420", filepath.Join(main, server.TrustFile), filepath.Join(main, server.AdminTokenFile))
+	return nil
+}
+
+// noteKeptDomain takes the domain from the rack, because a second setup does not change it.
+func (s *setup) noteKeptDomain(ctx context.Context, access client.Context) error {
+	rack, err := client.Dial(ctx, access)
+	if err != nil {
+		return err
+	}
+	defer rack.Close()
+	info, err := rack.Rack(ctx)
+	if err != nil || info.Domain == s.domain {
+		return err
+	}
+	fmt.Fprintf(s.out, "\nWARNING: the rack keeps its domain %s. To change it, see: slipway rack domain --help\n",
+		info.Domain)
+	s.domain = info.Domain
 	return nil
 }
 

@@ -18,9 +18,10 @@ const (
 	serve      = "systemd-run -q --unit releases busybox httpd -f -p 127.0.0.1:8000 -h /srv/release; " +
 		"curl -fs --retry 10 --retry-connrefused -o /dev/null " + releaseURL + "/Release"
 	askShop = "curl -fsk --max-time 10 --resolve web.shop.apps.test:443:127.0.0.1 https://web.shop.apps.test/"
-	// leftovers prints what a rack runs or has set up, apart from its files.
+	// leftovers prints what a rack runs or has set up, apart from its files. After a purge, its units count too.
 	leftovers = `pgrep -l 'slip|postgres|containerd-shim'; nft list tables; ip -br link | grep -vE '^(lo|eth0) '
-		ss -Hltn '( sport = :80 or sport = :443 )'; find /etc/systemd/system -name 'slipway*'`
+		ss -Hltn '( sport = :80 or sport = :443 )'
+		test -e /etc/slipway/server.env || find /etc/systemd/system -name 'slipway*'`
 )
 
 const smallShop = `resources:
@@ -50,6 +51,7 @@ func TestOneLineInstall(t *testing.T) {
 	m.run(t, serve)
 	refusesTampering(t, m)
 	says(t, m.run(t, oneLine), "The rack is ready", "https://10.0.2.15:7421/console/sign-in#")
+	says(t, m.run(t, "slipwayd setup --domain other.test"), "keeps its domain apps.test", "https://<app>.apps.test")
 
 	write(t, filepath.Join(m.home, "ca.pem"), m.run(t, "cat /var/lib/slipway/server/machine/trust.pem"))
 	m.outside(t, filepath.Join(filepath.Dir(p.deb), "slipway"), "login", fmt.Sprint("127.0.0.1:", m.api), "--ca", "ca.pem",
