@@ -299,6 +299,7 @@ func TestRacksInOneBucket(t *testing.T) {
 	}
 	mistyped, foreign := b.access, b.access
 	mistyped.RecoveryKey = b.access.RecoveryKey[:len(b.access.RecoveryKey)-1]
+	//lint:ignore SA1019 released versions read only backups with X25519 keys
 	key, _ := age.GenerateX25519Identity() // it never fails
 	foreign.RecoveryKey = key.String()
 	exits(t, 2, "typing error")(restore(mistyped))

@@ -40,6 +40,7 @@ func (s CLI) createRecoveryKey(ctx context.Context, at api.BackupStore, replace 
 	if err != nil {
 		return err
 	}
+	//lint:ignore SA1019 released versions read only backups with X25519 keys
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		return err

@@ -16,6 +16,7 @@ import (
 // archived returns an archive and its key.
 func archived(t testing.TB, dump string, had rows) ([]byte, *age.X25519Identity) {
 	t.Helper()
+	//lint:ignore SA1019 released versions read only backups with X25519 keys
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)

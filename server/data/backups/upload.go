@@ -90,6 +90,7 @@ func withoutBOM(dump io.Reader) io.Reader {
 
 // receive stores a dump in the format of a backup, and returns its original size.
 func (r *Runner) receive(dump io.Reader) (*upload, api.Bytes, error) {
+	//lint:ignore SA1019 released versions read only backups with X25519 keys
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		return nil, 0, fmt.Errorf("generate a key for the dump: %w", err)

@@ -153,6 +153,7 @@ func lacksDumps(v *state.View, life state.Life) bool {
 
 // seal returns a view with the keyring and the list of its images, compressed and encrypted to the recovery key.
 func (s *session) seal(ctx context.Context, v *state.View, images []image) ([]byte, error) {
+	//lint:ignore SA1019 released versions read only backups with X25519 keys
 	to, err := age.ParseX25519Recipient(v.Recovery().Recipient)
 	if err != nil {
 		return nil, err

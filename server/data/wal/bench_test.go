@@ -38,6 +38,7 @@ func (s *server) size() float64 {
 
 // dump returns the size of the file of a nightly dump.
 func (l *leader) dump(db *server) api.Bytes {
+	//lint:ignore SA1019 released versions read only backups with X25519 keys
 	key, err := age.GenerateX25519Identity()
 	l.check(err)
 	file := &meter{w: io.Discard, limit: api.TiB}
