@@ -323,5 +323,4 @@ replace (
 	github.com/redis/go-redis/extra/redisotel/v9 => ./internal/unused/redisotel
 	github.com/redis/go-redis/v9 => ./internal/unused/redis
 	go.opentelemetry.io/contrib/exporters/autoexport => ./internal/unused/autoexport
-	k8s.io/client-go => ./internal/unused/kubernetes
 )

@@ -52,7 +52,7 @@ func TestDroppedModulesStayOut(t *testing.T) {
 			t.Errorf("%s is compiled again; see who imports it with: go mod why %s", path, path)
 		}
 	}
-	if !slices.Contains(standIns, "k8s.io/client-go/rest") || !slices.Contains(others, "github.com/hashicorp/raft") {
+	if !slices.Contains(standIns, "github.com/redis/go-redis/v9") || !slices.Contains(others, "github.com/hashicorp/raft") {
 		t.Errorf("the list is not whole: %d packages, and the stand-ins %q", len(others), standIns)
 	}
 }

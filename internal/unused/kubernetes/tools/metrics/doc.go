@@ -1,2 +1,0 @@
-// Package metrics is empty. The tests of PromQL import it, so "go mod tidy" must find it.
-package metrics
