@@ -1,6 +1,7 @@
 package bubble
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -45,7 +46,12 @@ func (c httpCaller) withToken(token client.NewToken) httpCaller {
 
 func (c httpCaller) open(target, body string) *http.Response {
 	c.t.Helper()
-	r, err := http.NewRequestWithContext(c.ctx, http.MethodPost, "https://"+httpAddr+"/v1/"+target, strings.NewReader(body))
+	return c.openUntil(c.ctx, target, body)
+}
+
+func (c httpCaller) openUntil(ctx context.Context, target, body string) *http.Response {
+	c.t.Helper()
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+httpAddr+"/v1/"+target, strings.NewReader(body))
 	c.must(nil, err)
 	r.Header = c.header
 	answer, err := c.http.Do(r)
@@ -269,9 +275,11 @@ func TestEventsResumeAfterARestartAndSendHeartbeats(t *testing.T) {
 		c.stopServer()
 		c.startServer()
 		for target, beats := range map[string]bool{"Events": false, "Events?heartbeat=5": true} {
-			stream := c.open(target, fmt.Sprintf(`{"app": "shop", "after": %d}`, last.Result.Index))
-			time.AfterFunc(12*time.Second, func() { stream.Body.Close() })
-			data, _ := io.ReadAll(stream.Body) // it ends with the Close
+			ctx, cancel := context.WithTimeout(c.ctx, 12*time.Second)
+			stream := c.openUntil(ctx, target, fmt.Sprintf(`{"app": "shop", "after": %d}`, last.Result.Index))
+			data, _ := io.ReadAll(stream.Body) // it ends with the timeout
+			stream.Body.Close()
+			cancel()
 			if text := string(data); !strings.Contains(text, "deployment.succeeded") ||
 				strings.Contains(text, "app.created") || strings.Contains(text, "\n\n") != beats {
 				t.Errorf("%s sent:\n%s", target, text)
