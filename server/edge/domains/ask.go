@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/forbidden"
 )
 
 const (
@@ -32,29 +33,13 @@ const (
 // Dial connects to an IP address and a port.
 type Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
-// special are networks that are internal although netip calls them neither private nor local.
-var special = []netip.Prefix{
-	netip.MustParsePrefix("0.0.0.0/8"),
-	netip.MustParsePrefix("100.64.0.0/10"),    // carrier-grade NAT, VPNs, and Alibaba's metadata service
-	netip.MustParsePrefix("168.63.129.16/32"), // Azure's host services
-	netip.MustParsePrefix("192.0.0.0/24"),
-	netip.MustParsePrefix("240.0.0.0/4"),
-	netip.MustParsePrefix("2001::/32"), // Teredo and 6to4, which can contain any IPv4 address
-	netip.MustParsePrefix("2002::/16"),
-}
-
-// publicIPv6 contains all IPv6 addresses on the internet. It leaves out those of NAT64.
-var publicIPv6 = netip.MustParsePrefix("2000::/3")
-
 // mayAsk reports whether the rack may send a request to an address. Deployers choose where their names lead, so an
 // internal address must be one that an admin has chosen: a node's, that of the rack's domain, or a trusted proxy's.
 func (e Entrance) mayAsk(a netip.Addr) bool {
 	if unreachable(a) {
 		return false
 	}
-	public := a.IsGlobalUnicast() && !a.IsPrivate() && (a.Is4() || publicIPv6.Contains(a)) &&
-		!slices.ContainsFunc(special, func(p netip.Prefix) bool { return p.Contains(a) })
-	return public || e.has(a) || slices.ContainsFunc(e.proxies, func(proxy string) bool {
+	return forbidden.Public(a) || e.has(a) || slices.ContainsFunc(e.proxies, func(proxy string) bool {
 		if one, err := netip.ParseAddr(proxy); err == nil {
 			return one.Unmap() == a
 		}
