@@ -171,7 +171,11 @@ func (c *comeback) start(
 		return startDev(cmd.Context(), c.server.dir, append(flags, more...))
 	}
 	c.setup.domain = domain
-	access, err := c.setup.startAll(cmd.Context())
+	var access client.Context
+	err := c.setup.startAll(cmd.Context())
+	if err == nil {
+		access, _, err = c.setup.logIn(cmd.Context(), c.setup.address+":7420")
+	}
 	if err != nil {
 		err = fmt.Errorf("%w; the state is restored, so go on with: slipwayd setup --domain %s", err, domain)
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/netip"
@@ -132,23 +131,37 @@ func (s *setup) checkMachine() error {
 
 // make creates the rack, and says how to use it.
 func (s *setup) make(ctx context.Context) error {
-	main := filepath.Join(s.data, "server")
-	existed := exists(filepath.Join(main, "raft"))
+	existed := exists(filepath.Join(s.data, "server", "raft"))
 	if !existed && exists(filepath.Join(s.data, "machine", machine.IdentityFile)) {
 		return api.Errorf(api.CodeConflict, "this machine is already a node of a rack, so no new rack is created; "+
 			"to reuse it, first run: slipway nodes remove NODE --clean")
 	}
-	access, err := s.startAll(ctx)
-	if existed && errors.Is(err, errNoLogin) { // its first token may have been revoked, or a restore has left it out
-		fmt.Fprintf(s.out, "\nThe rack runs, and your own tokens still work. To log in on this machine, run:\n"+
-			"  slipwayd admin-token | slipway login %s:7420 --ca %s\n", s.address, filepath.Join(main, server.TrustFile))
-		return nil
+	if err := s.startAll(ctx); err != nil {
+		return err
 	}
-	if err == nil {
-		err = s.noteKeptDomain(ctx, access)
+	return s.finish(ctx, s.address+":7420", existed)
+}
+
+// finish checks the rack at addr, and says how to use it.
+func (s *setup) finish(ctx context.Context, addr string, existed bool) error {
+	trust, token := s.serverFile(server.TrustFile), s.serverFile(server.AdminTokenFile)
+	_, info, err := s.logIn(ctx, addr)
+	// A restored rack has no first token, and an admin may have revoked it.
+	if existed && (!exists(token) || api.CodeOf(err) == api.CodeDenied) {
+		fmt.Fprintf(s.out, `
+The server and the node have started, and the rack keeps its domain and its tokens.
+Its first token is no longer valid, so the rack was not checked. To log in and check it, run:
+  slipwayd admin-token | slipway login %s --ca %s
+  slipway status
+`, addr, trust)
+		return nil
 	}
 	if err != nil {
 		return err
+	}
+	if info.Domain != s.domain {
+		fmt.Fprintf(s.out, "\nWARNING: the rack keeps its domain %s. To change it, see: slipway rack domain --help\n",
+			info.Domain)
 	}
 	fmt.Fprintf(s.out, `
 The rack is ready. Point *.%[1]s to this machine, then deploy an app from its directory:
@@ -157,57 +170,53 @@ It answers at https://<app>.%[1]s.
 
 To use the rack from your own computer, copy these two files there, then log in. The second one is secret:
   slipway login %[2]s --ca %[3]s < %[4]s
-`, s.domain, cmp.Or(s.clients, s.address)+":7420", filepath.Join(main, server.TrustFile), filepath.Join(main, server.AdminTokenFile))
+`, info.Domain, cmp.Or(s.clients, s.address)+":7420", trust, token)
 	return nil
 }
 
-// noteKeptDomain takes the domain from the rack, because a second setup does not change it.
-func (s *setup) noteKeptDomain(ctx context.Context, access client.Context) error {
+func (s *setup) serverFile(name string) string { return filepath.Join(s.data, "server", name) }
+
+// logIn logs this machine's CLI in to the rack at addr with its first token, and waits for the node.
+func (s *setup) logIn(ctx context.Context, addr string) (access client.Context, info api.RackInfo, err error) {
+	trust := s.serverFile(server.TrustFile)
+	access, err = readAccess(addr, trust, s.serverFile(server.AdminTokenFile))
+	if err == nil {
+		info, err = rackInfo(ctx, access) // unlike the CLI's exit code, this tells a refused token from other errors
+	}
+	if err == nil {
+		_, err = s.run(ctx, access.Token, "slipway", "login", addr, "--ca", trust)
+	}
+	if err != nil {
+		return access, info, fmt.Errorf("log in with the initial admin token: %w", err)
+	}
+	return access, info, awaitNode(ctx, access)
+}
+
+func rackInfo(ctx context.Context, access client.Context) (api.RackInfo, error) {
 	rack, err := client.Dial(ctx, access)
 	if err != nil {
-		return err
+		return api.RackInfo{}, err
 	}
 	defer rack.Close()
-	info, err := rack.Rack(ctx)
-	if err != nil || info.Domain == s.domain {
-		return err
-	}
-	fmt.Fprintf(s.out, "\nWARNING: the rack keeps its domain %s. To change it, see: slipway rack domain --help\n",
-		info.Domain)
-	s.domain = info.Domain
-	return nil
+	return rack.Rack(ctx)
 }
 
-// errNoLogin means that both services run, but the rack's first token did not log this machine's CLI in.
-var errNoLogin = errors.New("log in with the initial admin token")
-
-// startAll runs the steps in order. A step that was done before changes nothing.
-func (s *setup) startAll(ctx context.Context) (access client.Context, err error) {
+// startAll starts the server and the node. A step that was done before changes nothing.
+func (s *setup) startAll(ctx context.Context) error {
 	main, addr := filepath.Join(s.data, "server"), s.address+":7420"
 	fmt.Fprintf(s.out, "Starting the server at %s...\n", s.address)
 	flags := "--rack main --domain " + s.domain + " --http 80 --https 443"
 	if s.network != "" {
 		flags += " --network " + s.network
 	}
-	err = s.start(ctx, "server", filepath.Join(main, "machine"), "--bootstrap", s.serverAddresses(), flags)
+	err := s.start(ctx, "server", filepath.Join(main, "machine"), "--bootstrap", s.serverAddresses(), flags)
 	if err != nil {
-		return access, err
+		return err
 	}
 	fmt.Fprintln(s.out, "Starting the node...")
 	join := "--join " + addr + " --token-file " + filepath.Join(main, server.JoinAgentTokenFile)
-	if err := s.start(ctx, "agent", filepath.Join(s.data, "machine"), join,
-		"--node-addr "+s.address+" --router-host 0.0.0.0", "--http 80 --https 443"); err != nil {
-		return access, err
-	}
-	trust, token := filepath.Join(main, server.TrustFile), filepath.Join(main, server.AdminTokenFile)
-	access, err = readAccess(addr, trust, token)
-	if err == nil {
-		_, err = s.run(ctx, access.Token, "slipway", "login", addr, "--ca", trust)
-	}
-	if err != nil {
-		return access, fmt.Errorf("%w: %w", errNoLogin, err)
-	}
-	return access, awaitNode(ctx, access)
+	return s.start(ctx, "agent", filepath.Join(s.data, "machine"), join,
+		"--node-addr "+s.address+" --router-host 0.0.0.0", "--http 80 --https 443")
 }
 
 // start starts a service. The flags that create or join a rack are removed once the machine has an identity: a machine
