@@ -40,6 +40,10 @@ func TestTheInstallScript(t *testing.T) {
 	if strings.Contains(before, "darwin") {
 		t.Errorf("it has downloaded the CLI of another system: %s", before)
 	}
+	relative := `cd "$2" && curl -fsS "$1/install.sh" | PREFIX=tools sh -s -- --cli-only && cd / && "$2/tools/bin/slipway"`
+	if said, err := command(t.Context(), "sh", "-c", relative, "sh", web.URL, t.TempDir()); err != nil {
+		t.Errorf("a relative PREFIX: %v: %s", err, said)
+	}
 	mustRun(t, "sh", "-c", `echo more >>"$1/slipway_1.2.3_arm64.deb"`, "sh", served)
 	if said, err := get(""); err == nil || !strings.Contains(said, "slipway_1.2.3_arm64.deb has another checksum") {
 		t.Errorf("a damaged file: %v: %s", err, said)

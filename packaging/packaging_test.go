@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -275,61 +274,5 @@ func TestInstall(t *testing.T) {
 	}
 	if m.has("etc/slipway") || m.read("var/lib/slipway/raft") != "data" {
 		t.Error("purged: the configuration is there, or the data is not")
-	}
-}
-
-// TestOnlyARemovalStopsContainers runs the scripts of the package with a systemctl and a slipwayd that only record their
-// arguments.
-func TestOnlyARemovalStopsContainers(t *testing.T) {
-	for _, c := range []struct {
-		script string
-		args   []string
-		want   []string
-	}{
-		{"postinst", []string{"configure", ""}, []string{"daemon-reload"}},
-		{"postinst", []string{"configure", "1.0"}, []string{"daemon-reload", "--no-block try-restart slipway-server.service slipway-agent.service"}},
-		{"prerm", []string{"upgrade", "1.1"}, nil},
-		{"prerm", []string{"remove"}, []string{
-			"--quiet is-enabled slipway-server.service", "--quiet is-enabled slipway-agent.service",
-			"--quiet is-active slipway-agent.service", "drain",
-			"stop slipway-agent.service slipway-server.service slipway-drain.service", "down --dir /var/lib/slipway",
-		}},
-		{"postrm", []string{"upgrade", "1.1"}, []string{"daemon-reload"}},
-	} {
-		text, err := os.ReadFile(filepath.Join("deb", c.script))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if m := regexp.MustCompile(`\b(kill|pkill|killall|slipwayd down --now|ctr|containerd)\b`).Find(text); m != nil {
-			t.Errorf("%s: it says %s", c.script, m)
-		}
-		dir := t.TempDir()
-		notes := filepath.Join(dir, "notes")
-		if err := os.WriteFile(filepath.Join(dir, "systemctl"), []byte("#!/bin/sh\necho \"$*\" >>"+notes+"\n"), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		mustRun(t, "ln", "-s", "systemctl", dir+"/slipwayd")
-		mustRun(t, "mkdir", "-p", dir+"/etc/slipway")
-		// The script must not see the systemd and the files of this machine.
-		text = bytes.ReplaceAll(text, []byte("/run/systemd/system"), []byte(dir))
-		text = bytes.ReplaceAll(text, []byte("${DPKG_ROOT:-}/"), []byte(dir+"/"))
-		text = bytes.ReplaceAll(text, []byte(`"${DPKG_ROOT:-}"`), []byte(`""`))
-		mustRun(t, "install", "-D", "-t", dir+"/usr/share/slipway", "packaging/etc/server.env", "packaging/etc/agent.env")
-		file := filepath.Join(dir, c.script)
-		if err := os.WriteFile(file, text, 0o755); err != nil {
-			t.Fatal(err)
-		}
-		cmd := exec.CommandContext(t.Context(), file, c.args...)
-		cmd.Env = []string{"PATH=" + dir + ":/usr/bin:/bin"}
-		if said, err := cmd.CombinedOutput(); err != nil {
-			t.Errorf("%s %q: %v: %s", c.script, c.args, err, said)
-		}
-		noted, err := os.ReadFile(notes)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			t.Fatal(err)
-		}
-		if got := strings.FieldsFunc(string(noted), func(r rune) bool { return r == '\n' }); !slices.Equal(got, c.want) {
-			t.Errorf("%s %q: systemctl %q, want %q", c.script, c.args, got, c.want)
-		}
 	}
 }

@@ -42,13 +42,15 @@ func main() {
 	}
 }
 
-// exitCode is 2 for wrong usage, 3 for what does not fit, exitDrained after a drain, and 1 for everything else.
+// exitCode is 2 for wrong usage, 3 for what does not fit, 4 or 5 for the results of a drain, and 1 for everything else.
 func exitCode(err error) int {
 	switch {
 	case errors.Is(err, errNoFit):
 		return 3
 	case errors.Is(err, errShutDown):
 		return exitDrained
+	case errors.Is(err, errStillRunning):
+		return exitStillRunning
 	case api.CodeOf(err) == api.CodeInvalid:
 		return 2
 	}

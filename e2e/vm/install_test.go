@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -68,9 +69,10 @@ func TestOneLineInstall(t *testing.T) {
 	p.hasItsData(t, "a reboot")
 	m.run(t, serve)
 
+	p.refusesToKill(t)
 	for _, way := range []struct{ remove, back string }{
 		{"systemctl stop slipway-agent slipway-server; apt-get -qy remove slipway", "apt-get install -qy slipway"},
-		{"apt-get -qy purge slipway", oneLine},
+		{"systemctl disable --now slipway-agent slipway-server; apt-get -qy purge slipway", oneLine},
 	} {
 		p.sh(t, "web", "rm -f /data/end")
 		m.run(t, way.remove)
@@ -84,6 +86,28 @@ func TestOneLineInstall(t *testing.T) {
 		p.hasItsData(t, way.remove)
 	}
 	journalHasPriorities(t, m)
+	setsUpWithoutFirstToken(t, m)
+}
+
+// refusesToKill removes the package while its agent cannot start, so that nothing can send the stop signals.
+func (p pair) refusesToKill(t *testing.T) {
+	const started = "SELECT pg_postmaster_start_time()"
+	m, before := p.one, p.sql(t, started)
+	m.run(t, "systemctl mask --runtime --now slipway-agent")
+	says(t, m.run(t, "! apt-get -qy remove slipway"), "processes still run", "the package stays installed")
+	m.run(t, askShop+" && systemctl unmask --runtime slipway-agent && systemctl start slipway-agent")
+	p.hasItsData(t, "a refused removal")
+	if now := p.sql(t, started); now != before {
+		t.Errorf("a refused removal has restarted the database: it started at %s, and before at %s", now, before)
+	}
+}
+
+// setsUpWithoutFirstToken follows the advice that setup gives for a rack that it cannot check.
+func setsUpWithoutFirstToken(t *testing.T, m machine) {
+	out := m.run(t, "rm /var/lib/slipway/server/admin.token; slipwayd setup --domain apps.test")
+	says(t, out, "the rack was not checked")
+	login := regexp.MustCompile(`slipwayd admin-token .*`).FindString(out)
+	says(t, m.run(t, "rm -r ~/.config/slipway; "+login+" && slipway apps"), "shop")
 }
 
 func journalHasPriorities(t *testing.T, m machine) {
