@@ -93,7 +93,8 @@ func TestOneLineInstall(t *testing.T) {
 func (p pair) refusesToKill(t *testing.T) {
 	const started = "SELECT pg_postmaster_start_time()"
 	m, before := p.one, p.sql(t, started)
-	m.run(t, "systemctl mask --runtime --now slipway-agent")
+	// A masked unit has lost its KillMode, so it must be stopped first, or the router would end with it.
+	m.run(t, "systemctl stop slipway-agent && systemctl mask --runtime slipway-agent")
 	says(t, m.run(t, "! apt-get -qy remove slipway"), "processes still run", "the package stays installed")
 	m.run(t, askShop+" && systemctl unmask --runtime slipway-agent && systemctl start slipway-agent")
 	p.hasItsData(t, "a refused removal")
