@@ -49,12 +49,20 @@ func (l *lab) loaded(app string, nodes []*box) *load {
 			}
 		})
 	}
-	l.await("load", func() (string, bool) {
-		out.mu.Lock()
-		defer out.mu.Unlock()
-		return fmt.Sprint(out.count), out.count > 50
-	})
+	out.awaitRequests(sampleMin / 2)
 	return out
+}
+
+// sampleMin is how many requests a verdict needs.
+const sampleMin = 100
+
+// awaitRequests waits until there have been that many requests since the last verdict.
+func (l *load) awaitRequests(count int) {
+	l.lab.await("load", func() (string, bool) {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return fmt.Sprint(l.count), l.count >= count
+	})
 }
 
 func (l *load) request(node string, c *http.Client, url string) {
@@ -90,7 +98,7 @@ func (l *load) unharmed(what string) {
 	t.Helper()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if t.Logf("%s: %d requests, %d failed", what, l.count, len(l.failed)); l.count < 100 || len(l.failed) > 0 {
+	if t.Logf("%s: %d requests, %d failed", what, l.count, len(l.failed)); l.count < sampleMin || len(l.failed) > 0 {
 		t.Errorf("%s:\n%s", what, strings.Join(l.failed[:min(len(l.failed), 20)], "\n"))
 	}
 	l.count, l.failed = 0, nil

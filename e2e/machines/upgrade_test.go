@@ -79,6 +79,7 @@ func TestUpgradeAndRebootUnderLoad(t *testing.T) {
 	if programs.LastRelease().Format < state.FormatNewest {
 		l.must("rack", "upgrade", "--finish")
 	}
+	load.awaitRequests(sampleMin) // finishing can take less time than these requests
 
 	if now := sql("SELECT pg_postmaster_start_time()"); now != started {
 		t.Errorf("the upgrade has restarted the database: it started at %s, and before at %s", now, started)
