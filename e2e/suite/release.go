@@ -72,7 +72,7 @@ func releaseJobs(all packages, stages []stage) (jobs []job, err error) {
 		}
 		j := atLength(named("release "+s.name, tests))
 		j.target = inLong
-		j.flags = append(j.flags, together(), "-timeout=1h", "-skip="+s.skip)
+		j.flags = append(j.flags, together(), "-timeout=80m", "-skip="+s.skip)
 		j.env = append(j.env, "CI=true")
 		jobs = append(jobs, j)
 	}
