@@ -144,6 +144,8 @@ var Mutants = []Mutant{
 		Finder{"./agent", "TestNextFollowsTheLease"}},
 	{"an unreachable node gets a lease", "server/dispatch/lease.go", "n.Status != api.NodeReady",
 		"n.Status == api.NodeDown", Finder{"./server/dispatch", "TestWhoGetsALease"}},
+	{"a node gets assignments from before its registration", "server/dispatch/dispatch.go", "c.attachedAt = v.Index()",
+		"c.attachedAt = 0", Finder{"./server/dispatch", "TestTheFirstAssignmentsFollowTheRegistration"}},
 	{"work goes to a sick node", "scheduler/sick.go", "c.table[i].sick = worst != nil", "c.table[i].sick = false",
 		Finder{"./scheduler", "TestSickNodesAreTheLastChoice"}},
 	{"a hook that has started runs again", "raftstore/state/process_retry.go", "!p.Observed.Started.IsZero()", "false",

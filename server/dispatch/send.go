@@ -32,6 +32,11 @@ const gapMax = time.Second
 
 // sendUpdates sends an agent the current state whenever it differs from what the agent has.
 func (s *Server) sendUpdates(ctx context.Context, c *session) error {
+	// A registration can take processes from a node, or give it tasks back, and the documents lag behind the state.
+	// With assignments from before, the agent would start a task a second time, or stop one that is still wanted.
+	if err := c.docs.awaitView(ctx, c.attachedAt); err != nil {
+		return err
+	}
 	has := sentState{takesRoutes: c.routeChanges}
 	if c.isolates {
 		has.isolation = &isolationVersion{}
@@ -42,13 +47,6 @@ func (s *Server) sendUpdates(ctx context.Context, c *session) error {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-c.wake:
-		}
-		for !has.whole && c.docs.hasOtherBoot(c) {
-			select {
-			case <-ctx.Done():
-				return context.Cause(ctx)
-			case <-time.After(bootEvery):
-			}
 		}
 		if wait := time.Until(next); wait > 0 && c.stale.Load() { // documents alone do not wait
 			select {
@@ -65,18 +63,6 @@ func (s *Server) sendUpdates(ctx context.Context, c *session) error {
 			next = time.Now().Add(s.gap(assigned))
 		}
 	}
-}
-
-// bootEvery is how often a new session looks whether the documents know of the reboot of its node.
-const bootEvery = 10 * time.Millisecond
-
-// hasOtherBoot reports whether the documents, which lag behind the state, are from before a reboot of a node. They
-// still give it the processes that it has lost, and it might start a task a second time.
-func (d *sharedDocs) hasOtherBoot(c *session) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	n, known := d.view.Node(c.node)
-	return known && n.BootID != c.boot
 }
 
 // buffers are where assignments are written. A stream has its own copy of a message when Send returns. With new memory

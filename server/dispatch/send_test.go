@@ -49,34 +49,6 @@ func oneNode(t *testing.T) (st *statetest.Rack, place func(copies int)) {
 	}
 }
 
-// TestARebootedNodeGetsNothingOfItsLastBoot: it attaches before the documents have followed its registration.
-func TestARebootedNodeGetsNothingOfItsLastBoot(t *testing.T) {
-	virtual.Test(t, func(t *testing.T) {
-		s := New(Config{Secrets: plain{}, Log: slog.New(slog.DiscardHandler)})
-		st, place := oneNode(t)
-		c, agent := addSessions(s, 1)[0], &receiver{began: time.Now()}
-		c.stream, c.changes, c.boot = agent, true, "second"
-		c.docs = &sharedDocs{servers: func() *pb.Servers { return &pb.Servers{} }, sticky: s.cfg.StickyKeys}
-		boot := func(id string, copies int) {
-			st.Must(state.RegisterNode{Node: api.Node{ID: "s0", Name: "one", BootID: id,
-				Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}})
-			place(copies)
-			c.docs.setView(st.View(), state.Everything())
-			c.docs.write()
-		}
-		boot("first", 3)
-		c.poke()
-		go s.sendUpdates(t.Context(), c)
-		synctest.Wait()
-		boot("second", 1)
-		time.Sleep(time.Second) // virtual
-		synctest.Wait()
-		if want := []string{"10ms: 1"}; !slices.Equal(agent.got, want) {
-			t.Errorf("the agent got %q, want %q", agent.got, want)
-		}
-	})
-}
-
 // TestAssignmentsWaitForThoseBefore: the more a node of a large rack has just got, the longer the next ones wait, and
 // they come together. Documents do not wait, and neither does a node that has rested.
 func TestAssignmentsWaitForThoseBefore(t *testing.T) {
@@ -86,6 +58,7 @@ func TestAssignmentsWaitForThoseBefore(t *testing.T) {
 		c, agent, servers := addSessions(s, 1000)[0], &receiver{began: time.Now()}, &pb.Servers{}
 		c.stream, c.changes = agent, true
 		c.docs = &sharedDocs{servers: func() *pb.Servers { return servers }, sticky: s.cfg.StickyKeys}
+		c.docs.setView(st.View(), state.Everything())
 		go s.sendUpdates(t.Context(), c)
 		at := func(ms time.Duration, copies int) {
 			time.Sleep(time.Until(agent.began.Add(ms * time.Millisecond))) // virtual

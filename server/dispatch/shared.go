@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"context"
 	"maps"
 	"net/netip"
 	"slices"
@@ -24,6 +25,7 @@ type sharedDocs struct {
 
 	mu          sync.Mutex
 	view        *state.View
+	viewChanged chan struct{} // closed by setView; nil unless a session waits for it
 	names       names
 	aliases     map[api.AppName][]string // the keys that each app has among the names
 	peers       peers
@@ -57,6 +59,31 @@ func (d *sharedDocs) setView(v *state.View, ch state.Changes) {
 	d.stale.Merge(state.Changes{All: ch.All, Apps: ch.Apps, Nodes: ch.Nodes, Endpoints: ch.Endpoints,
 		Addresses: ch.Addresses})
 	d.isolation.follow(v, ch)
+	if d.viewChanged != nil {
+		close(d.viewChanged)
+		d.viewChanged = nil
+	}
+}
+
+// awaitView waits until setView has been given a state with at least this index.
+func (d *sharedDocs) awaitView(ctx context.Context, index uint64) error {
+	for {
+		d.mu.Lock()
+		if d.view.Index() >= index {
+			d.mu.Unlock()
+			return nil
+		}
+		if d.viewChanged == nil {
+			d.viewChanged = make(chan struct{})
+		}
+		changed := d.viewChanged
+		d.mu.Unlock()
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
 }
 
 // write updates the documents. It reports whether any of them changed, and how many endpoints and peers did.

@@ -254,7 +254,7 @@ func (n *node) pushed(s *Server) {
 }
 
 // pull sends the leader's view to the node. A view from before its registration is dropped: it may have the processes
-// of its last boot. The real leader holds such a view back, see hasOtherBoot in package dispatch.
+// of its last boot. The real leader holds such a view back, see awaitView in package dispatch.
 func (n *node) pull(s *Server) {
 	session, attached, v := n.session, n.registered, s.state.View()
 	if known, ok := v.Node(n.id); ok && known.Status != api.NodeReady {
