@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"slipway/e2e/need"
-	"slipway/internal/uploads"
 	"slipway/server/calls"
+	"slipway/source/uploads"
 )
 
 // readPlainManifest stands in for the daemon's reader, which this package cannot import.

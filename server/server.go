@@ -30,7 +30,6 @@ import (
 	"slipway/internal/panics"
 	"slipway/internal/space"
 	"slipway/internal/space/statfs"
-	"slipway/internal/uploads"
 	"slipway/raftstore"
 	"slipway/raftstore/boltlog"
 	"slipway/raftstore/keyring"
@@ -60,6 +59,7 @@ import (
 	"slipway/server/secrets"
 	"slipway/server/steps"
 	"slipway/server/troubles"
+	"slipway/source/uploads"
 )
 
 // Config configures a Server.

@@ -3,7 +3,7 @@ package server
 import (
 	"context"
 
-	"slipway/internal/uploads"
+	"slipway/source/uploads"
 )
 
 // uploadReader returns Config.ReadUpload for the rack's current format, so that pushes work during an upgrade.

@@ -28,7 +28,7 @@ import (
 	"slipway/api/pb"
 	"slipway/cmd/slipway/shell"
 	"slipway/e2e/need"
-	"slipway/internal/source"
+	"slipway/source"
 )
 
 // editedApp is an app with enough files for several frames. All files have the same time.

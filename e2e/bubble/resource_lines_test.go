@@ -14,8 +14,8 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/e2e/need"
-	"slipway/internal/source/compose"
 	manifests "slipway/manifest"
+	"slipway/source/compose"
 )
 
 const composedApp = `services:

@@ -9,7 +9,7 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/api/pb"
-	"slipway/internal/source"
+	"slipway/source"
 )
 
 const (

@@ -28,7 +28,7 @@ var mayNameTypes = map[string]string{
 	"api/managed":                            "these are the engines of AWS",
 	"server/cloud":                           "these are the engines of AWS",
 	"server/control/resources_move_steps.go": "it writes versions as AWS does",
-	"internal/source/detect":                 "it knows the drivers and settings of frameworks",
+	"source/detect":                          "it knows the drivers and settings of frameworks",
 
 	"agent/saturation/pooler.go":     "it connects to the database named postgres",
 	"server/data/helper/postgres.go": "it connects to the database named postgres",

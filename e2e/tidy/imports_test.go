@@ -47,11 +47,11 @@ func forbidden(pkg, path string) string {
 		return "what is shipped needs nothing of the tests"
 	case within(path, "github.com/aws/aws-sdk-go-v2") && !below(pkg, awsSDK):
 		return "a rack works without AWS, and the SDK is a quarter of the daemon; only these use it: " + awsSDK
-	case within(path, "slipway/internal/source") && !below(pkg, "internal/source cmd/slipway cmd/slipwayd/upload"):
+	case within(path, "slipway/source") && !below(pkg, "source cmd/slipway cmd/slipwayd/upload"):
 		return "it brings the manifest and Compose parsers, and a server may run it only in the confined child"
-	case within(pkg, "internal/source") && within(path, "github.com/spf13"):
+	case within(pkg, "source") && within(path, "github.com/spf13"):
 		return "servers read sources too, so it knows no command line"
-	case within(pkg, "internal/source") && within(path, "slipway/manifest"):
+	case within(pkg, "source") && within(path, "slipway/manifest"):
 		return "" // it writes manifests, and nothing else in api or internal imports it
 	case path == "slipway/internal/panics" && within(pkg, "raftstore"):
 		return "a replica that went on after a panic in Apply would differ from the others, so it must stop"
@@ -87,9 +87,9 @@ func TestWrongImportsAreFound(t *testing.T) {
 	for pkg, path := range map[string]string{
 		"api/client":           "slipway/manifest",
 		"raftstore/state":      "slipway/raftstore/codec",
-		"internal/edit":        "slipway/internal/source/draft",
-		"internal/source":      "slipway/cmd/slipway/shell",
-		"server/git":           "slipway/internal/source",
+		"source/edit":          "slipway/source/draft",
+		"source":               "slipway/cmd/slipway/shell",
+		"server/git":           "slipway/source",
 		"raftstore":            "slipway/internal/panics",
 		"server/steps/rollout": "slipway/raftstore",
 		"server/console":       "slipway/server/control",

@@ -19,7 +19,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
-	"slipway/internal/uploads"
+	"slipway/source/uploads"
 )
 
 // Path is where the console is below the root of a server.

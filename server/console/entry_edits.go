@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/internal/edit"
+	"slipway/source/edit"
 )
 
 // storedCommand returns the field for a command that the manifest already has.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/edit"
 	"slipway/manifest"
+	"slipway/source/edit"
 )
 
 // appOutline is an app's manifest for the forms that add and remove workers, cron jobs and migration commands.

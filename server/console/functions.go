@@ -16,8 +16,8 @@ import (
 	"slipway/api/hostname"
 	"slipway/api/pattern"
 	"slipway/api/plain"
-	"slipway/internal/edit"
 	"slipway/internal/requests"
+	"slipway/source/edit"
 )
 
 // functions returns what the templates can call.

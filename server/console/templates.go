@@ -3,7 +3,7 @@ package console
 import (
 	"slipway/api"
 	"slipway/api/client"
-	"slipway/internal/templates"
+	"slipway/source/templates"
 )
 
 // templatesPage is the data of the page on which a user chooses a template.

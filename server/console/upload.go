@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/uploads"
+	"slipway/source/uploads"
 )
 
 // The limits of uploads. They are on the disk of the server until their build has begun.

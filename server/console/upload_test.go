@@ -24,7 +24,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
-	"slipway/internal/uploads"
+	"slipway/source/uploads"
 )
 
 // tarOf returns a .tar.gz. An entry is "NAME", or "NAME -> TARGET" for a link.

@@ -12,8 +12,8 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
-	"slipway/internal/uploads"
 	"slipway/raftstore/state"
+	"slipway/source/uploads"
 )
 
 // upload is a source that the server reads for the caller.

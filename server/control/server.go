@@ -4,7 +4,6 @@ import (
 	"sync"
 
 	"slipway/api"
-	"slipway/internal/uploads"
 	"slipway/server/auth/logins"
 	"slipway/server/builds"
 	"slipway/server/develop"
@@ -15,6 +14,7 @@ import (
 	"slipway/server/sharedenv"
 	"slipway/server/term"
 	"slipway/server/watch"
+	"slipway/source/uploads"
 )
 
 // sourceMaxDefault limits the size of an uploaded source.

@@ -11,12 +11,12 @@ import (
 
 	"slipway/api"
 	"slipway/internal/panics"
-	"slipway/internal/uploads"
 	"slipway/raftstore"
 	"slipway/raftstore/state"
 	"slipway/server/git/githosts"
 	"slipway/server/steps/git"
 	"slipway/server/term"
+	"slipway/source/uploads"
 )
 
 // Store is the replicated state.

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/uploads"
 	"slipway/raftstore/state"
 	"slipway/server/builds"
 	"slipway/server/git/githosts"
 	"slipway/server/steps/git"
 	"slipway/server/term"
+	"slipway/source/uploads"
 )
 
 // Rack changes apps, with the checks that the calls of users get.

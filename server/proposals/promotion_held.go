@@ -9,9 +9,9 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
-	"slipway/internal/edit"
 	"slipway/raftstore/state"
 	"slipway/server/releases"
+	"slipway/source/edit"
 )
 
 // heldPromotion works out the build of a promotion whose manifest is in no file. The app goes on following its source,

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/internal/edit"
 	"slipway/raftstore/state"
+	"slipway/source/edit"
 )
 
 // authored is a release together with what tells who wrote its hooks and cron jobs.

@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"slipway/api"
-	"slipway/internal/edit"
 	"slipway/raftstore/state"
 	"slipway/server/steps"
 	"slipway/server/steps/stops"
+	"slipway/source/edit"
 )
 
 // downtime says why a service is unavailable while its processes are replaced; "" if it stays available. It asks the

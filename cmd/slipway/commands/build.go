@@ -12,7 +12,7 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
-	"slipway/internal/source"
+	"slipway/source"
 )
 
 // BuildFlags are the flags that build and deploy share.

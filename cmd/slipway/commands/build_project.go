@@ -7,7 +7,7 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
-	"slipway/internal/source"
+	"slipway/source"
 )
 
 // CheckGuess refuses an app that has only the name of a directory, and is known to be of another project. Code from the

@@ -10,7 +10,7 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
-	"slipway/internal/source"
+	"slipway/source"
 )
 
 // addProfileFlag defines the flags of a command that only reads.

@@ -18,8 +18,8 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
-	"slipway/internal/source"
 	"slipway/internal/tarextra"
+	"slipway/source"
 )
 
 func (s CLI) cpCommand() *cobra.Command {

@@ -14,7 +14,7 @@ import (
 	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
 	"slipway/internal/engines"
-	"slipway/internal/source"
+	"slipway/source"
 )
 
 // portChange returns the change that the flag --port asks for; none for "".

@@ -17,8 +17,8 @@ import (
 	"slipway/cmd/slipway/archive"
 	"slipway/cmd/slipway/shell"
 	"slipway/internal/dotenv"
-	"slipway/internal/source"
 	"slipway/manifest"
+	"slipway/source"
 )
 
 // importFlags are the flags of an import.

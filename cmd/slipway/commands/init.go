@@ -16,10 +16,10 @@ import (
 
 	"slipway/api"
 	"slipway/cmd/slipway/shell"
-	"slipway/internal/edit"
-	"slipway/internal/source"
-	"slipway/internal/source/detect"
 	"slipway/manifest"
+	"slipway/source"
+	"slipway/source/detect"
+	"slipway/source/edit"
 )
 
 // newAppNote keeps a user from taking a fresh manifest for that of an app whose name differs from its directory's.

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"slipway/cmd/slipway/shell"
-	"slipway/internal/source"
-	"slipway/internal/source/detect"
 	"slipway/manifest"
+	"slipway/source"
+	"slipway/source/detect"
 )
 
 // initFromCompose writes the manifest that deploy would make of the Compose files of a directory. done is false if

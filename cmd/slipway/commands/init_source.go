@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"slipway/internal/source/detect"
+	"slipway/source/detect"
 )
 
 // nameApp gives the app a name, if that of its directory cannot be one, such as My_App.

@@ -16,10 +16,10 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
-	"slipway/internal/source"
-	"slipway/internal/source/compose"
-	"slipway/internal/source/draft"
-	"slipway/internal/templates"
+	"slipway/source"
+	"slipway/source/compose"
+	"slipway/source/draft"
+	"slipway/source/templates"
 )
 
 // templateInstall has the flags of `templates install`.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"slipway/api"
-	"slipway/internal/templates"
+	"slipway/source/templates"
 )
 
 func TestOnlyTheUserGivesATemplateASharedSecret(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"slipway/api"
-	"slipway/internal/source/compose"
-	"slipway/internal/templates"
+	"slipway/source/compose"
+	"slipway/source/templates"
 )
 
 func TestARefusedTemplateCanBeSavedAndCorrected(t *testing.T) {

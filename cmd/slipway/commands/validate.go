@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"slipway/cmd/slipway/shell"
-	"slipway/internal/source"
-	"slipway/internal/source/compose"
 	"slipway/manifest"
+	"slipway/source"
+	"slipway/source/compose"
 )
 
 func (s CLI) validateCommand() *cobra.Command {

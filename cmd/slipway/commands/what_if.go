@@ -12,7 +12,7 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
-	"slipway/internal/source"
+	"slipway/source"
 )
 
 func (s CLI) whatIfCommand() *cobra.Command {

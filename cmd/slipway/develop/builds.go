@@ -12,7 +12,7 @@ import (
 	"slipway/api/tree"
 	"slipway/cmd/slipway/commands"
 	"slipway/cmd/slipway/shell"
-	"slipway/internal/source"
+	"slipway/source"
 )
 
 // build is a build of the app, and what has changed since it began.

@@ -23,8 +23,8 @@ import (
 	"slipway/api/pb"
 	"slipway/api/tree"
 	"slipway/cmd/slipway/develop/recipe"
-	"slipway/internal/source"
 	"slipway/runtime"
+	"slipway/source"
 )
 
 // agent serves the files of one process, which has the files of this machine.

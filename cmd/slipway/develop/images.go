@@ -13,8 +13,8 @@ import (
 	"slipway/api"
 	"slipway/api/tree"
 	"slipway/cmd/slipway/develop/recipe"
-	"slipway/internal/source"
 	"slipway/manifest"
+	"slipway/source"
 )
 
 // image says how files of the developer come into the image of a service.

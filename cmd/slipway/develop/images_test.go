@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"slipway/api/tree"
-	"slipway/internal/source"
+	"slipway/source"
 )
 
 // TestEachServiceGetsItsOwnFiles: what a change means depends on the build of each service.

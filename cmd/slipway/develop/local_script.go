@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 
 	"slipway/api/tree"
-	"slipway/internal/source"
+	"slipway/source"
 )
 
 // badScript returns an error if a changed file is a script that Linux cannot run, because its first line ends like a

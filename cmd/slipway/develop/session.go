@@ -12,7 +12,7 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
-	"slipway/internal/source"
+	"slipway/source"
 )
 
 // settle is the pause after a change until everything is compared, in case an event was lost. While processes cannot

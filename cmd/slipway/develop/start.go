@@ -9,7 +9,7 @@ import (
 	"slipway/api"
 	"slipway/cmd/slipway/commands"
 	"slipway/cmd/slipway/shell"
-	"slipway/internal/source"
+	"slipway/source"
 )
 
 // CLI has the commands of this package.

@@ -13,9 +13,9 @@ import (
 	"slipway/api/pattern"
 	"slipway/cmd/slipway/shell"
 	"slipway/internal/dotenv"
-	"slipway/internal/source"
 	"slipway/manifest"
 	"slipway/manifest/links"
+	"slipway/source"
 )
 
 // ofTheShell are variables that describe the developer's computer, and would break a container.

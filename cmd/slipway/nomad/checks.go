@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"strings"
 
-	"slipway/internal/source/draft"
 	"slipway/manifest/values"
+	"slipway/source/draft"
 )
 
 // writeHealth writes the first check of some service blocks that a rack can make. main is the port that gets

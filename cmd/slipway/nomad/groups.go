@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"slipway/internal/source/draft"
 	"slipway/manifest/values"
+	"slipway/source/draft"
 )
 
 // converter holds the state of one call of Read.

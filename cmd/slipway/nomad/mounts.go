@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"slipway/api/pattern"
-	"slipway/internal/source/draft"
 	"slipway/manifest/values"
+	"slipway/source/draft"
 )
 
 // volume is a volume of the manifest.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/internal/source/draft"
+	"slipway/source/draft"
 )
 
 // FileMax is the size of the largest file that is read, which is also Nomad's limit.

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/internal/source/draft"
 	"slipway/manifest/values"
+	"slipway/source/draft"
 )
 
 const (

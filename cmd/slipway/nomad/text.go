@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"slipway/api/pattern"
-	"slipway/internal/source/draft"
+	"slipway/source/draft"
 )
 
 // In a marked text, each value that must not or cannot be written into the manifest is replaced by a mark: the number

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"slipway/api"
-	"slipway/internal/uploads"
+	"slipway/source/uploads"
 )
 
 func TestMain(m *testing.M) {

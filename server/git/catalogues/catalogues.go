@@ -18,7 +18,7 @@ import (
 	"slipway/api"
 	"slipway/internal/durable"
 	"slipway/internal/panics"
-	"slipway/internal/templates"
+	"slipway/source/templates"
 )
 
 // Fetch is githosts.FetchPublic.

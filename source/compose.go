@@ -1,0 +1,193 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os/exec"
+	"path"
+	"slices"
+	"strings"
+
+	"slipway/api"
+	"slipway/api/client"
+	"slipway/manifest"
+	"slipway/source/compose"
+	"slipway/source/edit"
+)
+
+// ComposeFlags say how Compose files are read.
+type ComposeFlags struct {
+	Profiles  []string
+	UpdateEnv bool
+	// Pushed means that the source is a commit that somebody has pushed. It gets no variables of this machine.
+	Pushed bool
+	// NotHTTP is that of compose.Options.
+	NotHTTP map[string]int
+}
+
+// readCompose converts the Compose files of a source. file is "" for the usual names.
+func readCompose(ctx context.Context, s Terminal, r Request, file string) (m ManifestFile, err error) {
+	var newest Release
+	if r.Earlier != nil {
+		if newest, err = r.Earlier(); err != nil {
+			return m, err
+		}
+	}
+	o := compose.Options{
+		Dir: r.Dir, File: file, Profiles: r.Compose.Profiles, UpdateEnv: r.Compose.UpdateEnv, Committed: r.Compose.Pushed,
+		App: string(r.App), NotHTTP: r.Compose.NotHTTP, Upload: r.Upload, Shell: r.variables(s),
+		Previous: newest.Manifest, Env: newest.Env, OlderRack: newest.Format != 0 && newest.Format < syncFormat,
+	}
+	if r.local() {
+		o.Git = gitIn(ctx, s, r.Dir)
+	}
+	app, err := compose.Read(ctx, o)
+	if err != nil {
+		return m, err
+	}
+	m = ManifestFile{Name: app.File, Text: app.Manifest, Compose: app, newest: newest.ID}
+	if r.Alone && !r.FilesOnly { // nobody has the file in a repository, so the rack keeps its manifest
+		m.Held = &api.Held{Settled: true, Revision: cmp.Or(r.Known.Held, &api.Held{}).Revision}
+	}
+	return m, nil
+}
+
+// withoutNewOverride leaves out an override file for development, unless the app already runs with it. with is the
+// manifest that includes the file.
+func withoutNewOverride(ctx context.Context, s Terminal, r Request, with ManifestFile, override string) ManifestFile {
+	m, err := readCompose(ctx, s, r, with.Name)
+	if err != nil || edit.HasAny(r.Known.Text, m.Text, with.Text) { // after an error, it cannot have run without
+		return with
+	}
+	m.Warnings = []string{fmt.Sprintf("%s is not deployed, because it seems to be for development; to deploy it anyway, "+
+		"list it after %s in COMPOSE_FILE", override, m.Name)}
+	return m
+}
+
+func gitIn(ctx context.Context, s Terminal, dir string) func(args ...string) (string, error) {
+	return func(args ...string) (string, error) {
+		c := exec.CommandContext(ctx, "git", append([]string{"-C", dir}, args...)...)
+		c.Env = s.Environ()
+		out, err := c.Output()
+		return string(out), err
+	}
+}
+
+// Explain makes an error about lines of the manifest name the places in the Compose files that it was written from.
+// If the manifest is in no file, the error names keys instead of lines, and says where to change them.
+func (m ManifestFile) Explain(err error) error {
+	if m.isInNoFile() && err != nil {
+		return explainHeld(m.Text, err)
+	}
+	if m.Compose == nil || err == nil {
+		return err
+	}
+	if problems, ok := errors.AsType[*manifest.Problems](err); ok {
+		explained := &manifest.Problems{More: problems.More, Warnings: m.ExplainWarnings(problems.Warnings)}
+		for _, p := range problems.List {
+			explained.List = append(explained.List, m.explain(p))
+		}
+		return explained
+	}
+	if text := m.Compose.Explain(err.Error()); text != err.Error() {
+		return api.Errorf(api.CodeOf(err), "%s", text)
+	}
+	return err
+}
+
+// ExplainWarnings is Explain for warnings.
+func (m ManifestFile) ExplainWarnings(warnings []manifest.Warning) (explained []manifest.Warning) {
+	for _, w := range warnings {
+		explained = append(explained, manifest.Warning(m.explain(manifest.Problem(w))))
+	}
+	return explained
+}
+
+func (m ManifestFile) explain(p manifest.Problem) manifest.Problem {
+	if m.Compose != nil && p.Line != 0 {
+		p.Line, p.Message = 0, m.Compose.Explain(fmt.Sprintf("line %d: %s", p.Line, p.Message))
+	}
+	return p
+}
+
+// env returns the variables that the manifest is known to get.
+func (m ManifestFile) env() map[string]string {
+	if m.Compose == nil {
+		return nil
+	}
+	return m.Compose.Env
+}
+
+// Notes says how the source was read, and what became of its Compose files. What loses data or opens a port
+// comes last. Without all, the rest is only counted.
+func (m ManifestFile) Notes(all bool) (notes []string) {
+	notes = m.composeNotes(all)
+	for _, warning := range m.Warnings {
+		notes = append(notes, "note: "+oneLine(warning))
+	}
+	return notes
+}
+
+func (m ManifestFile) composeNotes(all bool) (notes []string) {
+	if m.Compose == nil {
+		return nil
+	}
+	for _, note := range m.Compose.Notes {
+		if !slices.Contains(m.Compose.Warnings, note) {
+			notes = append(notes, "note: "+oneLine(note))
+		}
+	}
+	if !all && len(notes) > 0 {
+		notes = []string{fmt.Sprintf("%s: to read %s about what became of it, run: slipway validate", m.Name,
+			count(len(notes), "note"))}
+	}
+	for _, warning := range m.Compose.Warnings {
+		notes = append(notes, "warning: "+oneLine(warning))
+	}
+	if kept := m.Compose.Kept; len(kept) > 0 {
+		notes = append(notes, "warning: the app keeps its own values of "+strings.Join(kept, ", ")+
+			", which differ from those here; to replace them, add --update-env")
+	}
+	return notes
+}
+
+// SetVariables gives the app the variables that a manifest from Compose files refers to.
+func (m ManifestFile) SetVariables(ctx context.Context, s Terminal, rack *client.Client, app api.AppName) error {
+	if m.Compose == nil || len(m.Compose.Set) == 0 {
+		return nil
+	}
+	names := slices.Sorted(maps.Keys(m.Compose.Set))
+	return s.Step("Setting "+strings.Join(names, ", "), func() (string, error) {
+		change := client.EnvChange{Set: m.Compose.Set, IfRelease: m.newest, Parent: client.NewestRelease}
+		_, err := rack.SetEnv(ctx, app, change)
+		return "", err
+	})
+}
+
+// omitted returns the paths that are not sent: directories that became volumes, and the files that variables come
+// from. A build still gets those of the latter that are in its context, as it does from Compose.
+func (m ManifestFile) omitted(stanzas []*api.BuildSpec) (paths []string) {
+	if m.Compose == nil {
+		return nil
+	}
+	for _, dir := range m.Compose.Data {
+		if !slices.ContainsFunc(stanzas, func(b *api.BuildSpec) bool { return within(b.Path, dir) }) {
+			paths = append(paths, dir)
+		}
+	}
+	for _, file := range m.Compose.Secret {
+		if !slices.ContainsFunc(stanzas, func(b *api.BuildSpec) bool { return within(file, b.Path) }) {
+			paths = append(paths, file)
+		}
+	}
+	return paths
+}
+
+// within reports whether a path is a directory or below it.
+func within(name, dir string) bool {
+	dir = path.Clean(dir)
+	return dir == "." || strings.HasPrefix(path.Clean(name)+"/", dir+"/")
+}
