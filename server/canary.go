@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/panics"
+	"slipway/server/panics"
 	"slipway/server/steps/canary"
 	"slipway/server/term"
 )

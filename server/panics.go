@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc"
 
 	"slipway/api/pb"
-	"slipway/internal/panics"
 	"slipway/server/httpapi"
+	"slipway/server/panics"
 	"slipway/server/troubles"
 )
 

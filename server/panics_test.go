@@ -21,7 +21,7 @@ import (
 	"slipway/api/pb"
 	"slipway/e2e/await"
 	"slipway/e2e/need"
-	"slipway/internal/panics"
+	"slipway/server/panics"
 )
 
 // brokenAgents panics in every method, because the embedded interface is nil.

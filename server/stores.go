@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"slipway/api"
-	"slipway/internal/programs"
+	"slipway/server/programs"
 )
 
 // StoreProgramsDefault is where operators put the programs that read secret stores.

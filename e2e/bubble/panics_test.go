@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/panics"
 	"slipway/server"
 	"slipway/server/git/githosts"
+	"slipway/server/panics"
 )
 
 // serverLog returns the server's logger, which also passes recovered panics to the test.

@@ -18,7 +18,7 @@ import (
 	"slipway/e2e/await"
 	"slipway/e2e/need"
 	"slipway/e2e/programs"
-	"slipway/internal/panics"
+	"slipway/server/panics"
 )
 
 // User is somebody who is logged in to a rack as its administrator.

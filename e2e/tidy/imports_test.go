@@ -53,7 +53,7 @@ func forbidden(pkg, path string) string {
 		return "servers read sources too, so it knows no command line"
 	case within(pkg, "source") && within(path, "slipway/manifest"):
 		return "" // it writes manifests, and nothing else in api or internal imports it
-	case path == "slipway/internal/panics" && within(pkg, "raftstore"):
+	case path == "slipway/server/panics" && within(pkg, "raftstore"):
 		return "a replica that went on after a panic in Apply would differ from the others, so it must stop"
 	case path == "slipway/server/control" && within(pkg, "server") && pkg != "server":
 		return "it only answers calls; a loop declares what it needs from a call, as server/clones does"
@@ -90,7 +90,7 @@ func TestWrongImportsAreFound(t *testing.T) {
 		"source/edit":          "slipway/source/draft",
 		"source":               "slipway/cmd/slipway/shell",
 		"server/git":           "slipway/source",
-		"raftstore":            "slipway/internal/panics",
+		"raftstore":            "slipway/server/panics",
 		"server/steps/rollout": "slipway/raftstore",
 		"server/console":       "slipway/server/control",
 		"server/control":       "slipway/agent/logs",

@@ -16,7 +16,7 @@ import (
 	"slipway/e2e/programs"
 	"slipway/e2e/rig"
 	"slipway/internal/condition"
-	"slipway/internal/panics"
+	"slipway/server/panics"
 )
 
 // layout is a kind of rack.

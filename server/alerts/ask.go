@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"slipway/internal/panics"
+	"slipway/server/panics"
 	"slipway/server/steps/alerts"
 	"slipway/server/term"
 )

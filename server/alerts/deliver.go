@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/panics"
 	"slipway/raftstore/state"
 	"slipway/server/alerts/channels"
+	"slipway/server/panics"
 	"slipway/server/steps/alerts"
 	"slipway/server/term"
 )

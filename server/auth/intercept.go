@@ -19,8 +19,8 @@ import (
 	"slipway/api"
 	"slipway/api/machine"
 	"slipway/api/pb"
-	"slipway/internal/panics"
 	"slipway/server/calls"
+	"slipway/server/panics"
 )
 
 // Unary returns the interceptor for unary calls.

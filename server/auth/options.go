@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/tap"
 
 	"slipway/api/pb"
-	"slipway/internal/panics"
+	"slipway/server/panics"
 )
 
 // These limit what one connection can cost a server.

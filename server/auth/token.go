@@ -15,9 +15,9 @@ import (
 
 	"slipway/api"
 	"slipway/api/machine"
-	"slipway/internal/panics"
 	"slipway/raftstore/state"
 	"slipway/server/calls"
+	"slipway/server/panics"
 )
 
 // The roles of a token.

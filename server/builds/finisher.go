@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/panics"
 	"slipway/manifest"
 	"slipway/raftstore/state"
+	"slipway/server/panics"
 	"slipway/server/releases"
 	"slipway/server/secrets"
 	"slipway/server/term"

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/panics"
 	"slipway/internal/requests"
+	"slipway/server/panics"
 )
 
 const (

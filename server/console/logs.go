@@ -17,7 +17,7 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	logsearch "slipway/api/search"
-	"slipway/internal/panics"
+	"slipway/server/panics"
 )
 
 const (

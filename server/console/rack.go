@@ -12,7 +12,7 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/internal/condition"
-	"slipway/internal/panics"
+	"slipway/server/panics"
 )
 
 // nodeRow is a node with what it runs.

@@ -12,7 +12,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
-	"slipway/internal/panics"
+	"slipway/server/panics"
 )
 
 const (

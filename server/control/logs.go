@@ -16,8 +16,8 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/api/search"
-	"slipway/internal/panics"
 	"slipway/raftstore/state"
+	"slipway/server/panics"
 	"slipway/server/releases"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"slipway/api"
 	"slipway/api/search"
-	"slipway/internal/panics"
 	"slipway/raftstore/state"
+	"slipway/server/panics"
 )
 
 const (

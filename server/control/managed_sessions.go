@@ -11,9 +11,9 @@ import (
 	"slipway/api/managed"
 	"slipway/api/pb"
 	"slipway/internal/engines"
-	"slipway/internal/panics"
 	"slipway/manifest/tools"
 	"slipway/raftstore/state"
+	"slipway/server/panics"
 )
 
 // The limits of the process that runs the client programs of a resource.

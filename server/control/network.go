@@ -12,9 +12,9 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/internal/isolation"
-	"slipway/internal/panics"
 	"slipway/raftstore/state"
 	"slipway/server/dispatch/callers"
+	"slipway/server/panics"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
-	"slipway/internal/panics"
+	"slipway/server/panics"
 )
 
 // kindVolumes asks a node how much space the volumes of an app use.

@@ -9,7 +9,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
-	"slipway/internal/panics"
+	"slipway/server/panics"
 )
 
 const (

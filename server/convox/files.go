@@ -9,9 +9,9 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
-	"slipway/internal/panics"
 	"slipway/internal/tarextra"
 	"slipway/server/convox/shapes"
+	"slipway/server/panics"
 )
 
 // pathMax limits the path of a file, pathsMax a list of paths, in bytes.

@@ -8,8 +8,8 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
-	"slipway/internal/panics"
 	"slipway/server/convox/shapes"
+	"slipway/server/panics"
 )
 
 // sinceDefault is how far back logs start by default.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/coder/websocket"
 
-	"slipway/internal/panics"
 	"slipway/server/convox/shapes"
+	"slipway/server/panics"
 )
 
 // serveSocket opens a websocket and serves it. Clients do not show the error of a refused handshake, so errors are

@@ -10,7 +10,7 @@ import (
 
 	"slipway/api"
 	"slipway/internal/history"
-	"slipway/internal/panics"
+	"slipway/server/panics"
 	"slipway/server/steps/reclaim"
 	"slipway/server/term"
 	"slipway/server/troubles"

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"slipway/api"
-	"slipway/internal/panics"
 	"slipway/server/data/volumes"
+	"slipway/server/panics"
 	"slipway/server/term"
 	"slipway/server/troubles"
 )

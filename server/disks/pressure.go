@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/panics"
 	"slipway/internal/space"
 	"slipway/raftstore/state"
+	"slipway/server/panics"
 	"slipway/server/steps/reclaim"
 	"slipway/server/term"
 	"slipway/server/troubles"

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/panics"
 	"slipway/raftstore/state"
+	"slipway/server/panics"
 	"slipway/server/steps/reclaim"
 	"slipway/server/troubles"
 )

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"slipway/api/pb"
-	"slipway/internal/panics"
+	"slipway/server/panics"
 )
 
 // pendingReports has the reports of an agent that are not durable yet. A newer report about a process replaces an

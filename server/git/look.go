@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/panics"
 	"slipway/raftstore/state"
 	"slipway/server/git/githosts"
+	"slipway/server/panics"
 	"slipway/server/steps/git"
 )
 

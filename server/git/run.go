@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/panics"
 	"slipway/raftstore"
 	"slipway/raftstore/state"
 	"slipway/server/git/githosts"
+	"slipway/server/panics"
 	"slipway/server/steps/git"
 	"slipway/server/term"
 	"slipway/source/uploads"

@@ -15,8 +15,8 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
-	"slipway/internal/panics"
 	"slipway/server/calls"
+	"slipway/server/panics"
 )
 
 const (

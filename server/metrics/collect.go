@@ -20,9 +20,9 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/internal/history"
-	"slipway/internal/panics"
 	"slipway/raftstore/state"
 	"slipway/server/data/helper"
+	"slipway/server/panics"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/panics"
 	"slipway/raftstore/state"
+	"slipway/server/panics"
 	"slipway/server/secrets"
 	"slipway/server/term"
 )

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"slipway/internal/panics"
 	"slipway/raftstore/state"
+	"slipway/server/panics"
 )
 
 // Work is what the leader has to do for each key that the state asks for.

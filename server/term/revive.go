@@ -5,7 +5,7 @@ import (
 	"errors"
 	"sync"
 
-	"slipway/internal/panics"
+	"slipway/server/panics"
 )
 
 // Revive runs a loop of the leader, and starts it again with a back-off after each panic. The other loops and the API

@@ -14,9 +14,9 @@ import (
 	"slipway/api"
 	"slipway/e2e/need"
 	"slipway/e2e/virtual"
-	"slipway/internal/panics"
 	"slipway/raftstore/state"
 	"slipway/raftstore/state/statetest"
+	"slipway/server/panics"
 )
 
 // store is a state with apps, for which one can wait.

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"slipway/internal/panics"
 	"slipway/raftstore/state"
+	"slipway/server/panics"
 )
 
 // Views reads the replicated state, and waits for it.

@@ -10,8 +10,8 @@ import (
 
 	"slipway/api"
 	"slipway/internal/history"
-	"slipway/internal/panics"
 	"slipway/internal/requests"
+	"slipway/server/panics"
 	"slipway/server/term"
 	"slipway/server/troubles"
 )

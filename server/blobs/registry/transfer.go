@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/panics"
+	"slipway/server/panics"
 )
 
 // fetchDir has blobs that are being fetched. It is relative to the root, and nothing else uses it.

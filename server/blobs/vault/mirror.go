@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/panics"
 	"slipway/server/blobs/bucket"
+	"slipway/server/panics"
 )
 
 // The waits after an error of the bucket.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/panics"
+	"slipway/server/panics"
 )
 
 // Peer is another server of the rack.

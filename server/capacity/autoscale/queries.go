@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"slipway/api"
-	"slipway/internal/panics"
+	"slipway/server/panics"
 	"slipway/server/steps"
 	step "slipway/server/steps/autoscale"
 )

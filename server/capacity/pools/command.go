@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/internal/programs"
+	"slipway/server/programs"
 )
 
 // ProgramsDefault is where operators put the programs that create machines.

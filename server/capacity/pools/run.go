@@ -9,8 +9,8 @@ import (
 
 	"slipway/api"
 	phases "slipway/api/pools"
-	"slipway/internal/panics"
 	"slipway/raftstore/state"
+	"slipway/server/panics"
 	step "slipway/server/steps/pools"
 	"slipway/server/term"
 )

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/panics"
 	"slipway/manifest/links"
 	"slipway/raftstore/state"
+	"slipway/server/panics"
 )
 
 const (

@@ -9,9 +9,9 @@ import (
 
 	"slipway/api"
 	"slipway/api/managed"
-	"slipway/internal/panics"
 	"slipway/raftstore/state"
 	"slipway/server/data/helper"
+	"slipway/server/panics"
 	"slipway/server/term"
 )
 

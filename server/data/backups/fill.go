@@ -9,10 +9,10 @@ import (
 
 	"slipway/api"
 	"slipway/internal/engines"
-	"slipway/internal/panics"
 	"slipway/raftstore/state"
 	"slipway/server/data/helper"
 	"slipway/server/data/passwords"
+	"slipway/server/panics"
 	"slipway/server/term"
 )
 

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/panics"
 	"slipway/raftstore/state"
 	"slipway/server/blobs/vault"
 	"slipway/server/data/helper"
+	"slipway/server/panics"
 	"slipway/server/term"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
-	"slipway/internal/panics"
+	"slipway/server/panics"
 )
 
 // Login is how to log in to Postgres. Parameters are those of the session, such as application_name.

@@ -10,7 +10,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
-	"slipway/internal/panics"
+	"slipway/server/panics"
 )
 
 // stderrMax limits how much of a command's error output is kept, in bytes.

@@ -10,8 +10,8 @@ import (
 
 	"slipway/api"
 	"slipway/internal/engines"
-	"slipway/internal/panics"
 	"slipway/raftstore/state"
+	"slipway/server/panics"
 )
 
 // source is something that the data of a record can be restored from.

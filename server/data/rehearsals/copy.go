@@ -14,10 +14,10 @@ import (
 	"slipway/api"
 	"slipway/internal/engines"
 	"slipway/internal/engines/engine"
-	"slipway/internal/panics"
 	"slipway/manifest"
 	"slipway/raftstore/state"
 	"slipway/server/data/helper"
+	"slipway/server/panics"
 	"slipway/server/term"
 )
 

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/panics"
 	"slipway/server/data/helper"
+	"slipway/server/panics"
 )
 
 // What locks block.

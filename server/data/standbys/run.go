@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/panics"
 	"slipway/raftstore/state"
 	"slipway/server/data/helper"
+	"slipway/server/panics"
 	"slipway/server/steps"
 	"slipway/server/steps/standbys"
 	"slipway/server/term"

@@ -13,7 +13,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"slipway/api"
-	"slipway/internal/panics"
+	"slipway/server/panics"
 )
 
 var (

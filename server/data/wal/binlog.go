@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"slipway/api"
-	"slipway/internal/panics"
+	"slipway/server/panics"
 	"slipway/server/term"
 )
 

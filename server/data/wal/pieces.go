@@ -12,7 +12,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"slipway/internal/panics"
+	"slipway/server/panics"
 )
 
 // Pieces are compressed while they are in memory, on their way in and on their way out.

@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"slipway/api"
-	"slipway/internal/panics"
+	"slipway/server/panics"
 )
 
 const (

@@ -19,8 +19,8 @@ import (
 	"github.com/go-acme/lego/v4/challenge/dns01"
 
 	"slipway/api"
-	"slipway/internal/panics"
 	"slipway/server/edge/domains"
+	"slipway/server/panics"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"slipway/api"
-	"slipway/internal/panics"
 	"slipway/raftstore/state"
+	"slipway/server/panics"
 	"slipway/server/term"
 )
 

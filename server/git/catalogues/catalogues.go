@@ -17,7 +17,7 @@ import (
 
 	"slipway/api"
 	"slipway/internal/durable"
-	"slipway/internal/panics"
+	"slipway/server/panics"
 	"slipway/source/templates"
 )
 

@@ -22,7 +22,7 @@ import (
 	"slipway/api"
 	"slipway/api/machine"
 	"slipway/api/pb"
-	"slipway/internal/panics"
+	"slipway/server/panics"
 )
 
 const (
