@@ -14,17 +14,19 @@ type layer struct{ folders, may, why string }
 var layers = []layer{
 	{"api internal", "", "programs of others import api, and get all that it imports"},
 	{"manifest", "", "the CLI and programs of others read manifests without a rack"},
+	{"source", "manifest", "the CLI reads sources without a rack, and a server in a confined child"},
 	{"scheduler", "", "it decides from a view that it is given, so transcripts and what-if can run it"},
 	{"raftstore", "", "it stores what others decide"},
 	{"raftstore/state", "", "the simulator runs it without Raft or a disk"},
 	{"server/steps", "raftstore/state manifest/cron", "a step only reads the state and returns commands"},
 	{"server/secrets", "raftstore/state server/steps server/resolve", "many loops need it, so it imports only pure code"},
-	{"server", "raftstore scheduler manifest", "a server reaches nodes only over their sessions"},
-	{"server/console server/convox", "manifest", "they call the API with the user's token, so they cannot skip its checks"},
+	{"server", "raftstore scheduler manifest source", "a server reaches nodes only over their sessions"},
+	{"server/console server/convox", "manifest source server/panics",
+		"they call the API with the user's token, so they cannot skip its checks"},
 	{"agent", "runtime", "a node knows only what its assignments say"},
 	{"runtime", "", "another engine can take the place of containerd"},
 	{"agent/router", "runtime/logfmt", "it goes on serving while the agent and containerd are away"},
-	{"cmd/slipway", "manifest", "it is built for macOS and Windows too"},
+	{"cmd/slipway", "manifest source", "it is built for macOS and Windows too"},
 	{"cmd/slipbox", "", "it runs in the containers of apps"},
 	{"cmd/sliplog", "runtime/logfmt", "one runs beside every container, so it must stay small"},
 }
@@ -37,6 +39,11 @@ func below(pkg, folders string) bool {
 	return slices.ContainsFunc(strings.Fields(folders), func(f string) bool { return within(pkg, f) })
 }
 
+// readsSources reports whether a package parses the files of an app. The rest of source is safe inside a server.
+func readsSources(pkg string) bool {
+	return pkg == "source" || below(pkg, "source/compose source/detect source/draft")
+}
+
 // forbidden says why a package must not import a path, or "" if it may.
 func forbidden(pkg, path string) string {
 	ours, isOurs := strings.CutPrefix(path, "slipway/")
@@ -47,14 +54,10 @@ func forbidden(pkg, path string) string {
 		return "what is shipped needs nothing of the tests"
 	case within(path, "github.com/aws/aws-sdk-go-v2") && !below(pkg, awsSDK):
 		return "a rack works without AWS, and the SDK is a quarter of the daemon; only these use it: " + awsSDK
-	case within(path, "slipway/source") && !below(pkg, "source cmd/slipway cmd/slipwayd/upload"):
+	case isOurs && readsSources(ours) && !readsSources(pkg) && !below(pkg, "cmd/slipway cmd/slipwayd/upload"):
 		return "it brings the manifest and Compose parsers, and a server may run it only in the confined child"
 	case within(pkg, "source") && within(path, "github.com/spf13"):
 		return "servers read sources too, so it knows no command line"
-	case within(pkg, "source") && within(path, "slipway/manifest"):
-		return "" // it writes manifests, and nothing else in api or internal imports it
-	case path == "slipway/server/panics" && within(pkg, "raftstore"):
-		return "a replica that went on after a panic in Apply would differ from the others, so it must stop"
 	case path == "slipway/server/control" && within(pkg, "server") && pkg != "server":
 		return "it only answers calls; a loop declares what it needs from a call, as server/clones does"
 	case within(path, "github.com/versity") && pkg != "cmd/slipbox/bucket":

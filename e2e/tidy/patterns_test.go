@@ -13,7 +13,7 @@ import (
 )
 
 // inCLI are the folders whose packages the CLI links.
-const inCLI = "api internal manifest cmd/slipway"
+const inCLI = "api internal manifest source cmd/slipway"
 
 // patternFaults lists the variables of a file whose regular expression is compiled at the start, or is invalid.
 func (s *source) patternFaults() (out []string) {
