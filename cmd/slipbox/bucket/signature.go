@@ -60,7 +60,7 @@ func (k keyring) selectSecret(ctx fiber.Ctx) error {
 
 // acceptURL checks a URL that was presigned with Signature Version 4.
 func (k keyring) acceptURL(ctx fiber.Ctx) error {
-	signed, err := utils.ParsePresignedURIParts(ctx, api.BucketRegion)
+	signed, _, err := utils.ParsePresignedURIParts(ctx, api.BucketRegion)
 	if err != nil {
 		return err
 	}
