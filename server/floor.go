@@ -1,9 +1,7 @@
 package server
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -15,26 +13,21 @@ import (
 	"slipway/api/pb"
 	"slipway/raftstore/state"
 	"slipway/server/calls"
+	"slipway/server/migrate"
 	"slipway/server/term"
 )
 
-// This file is all that a server knows about a rack whose format is below state.FormatFloor. The steps and the calls
-// would misread such a state, which may for example have no records of its volumes. So the leader decides nothing and
-// sends nothing to agents until it has raised the format. Processes and routers keep running in the meantime.
+// A rack that an older version stored may have a format below state.FormatFloor, and records of an old shape. The steps
+// and the calls would misread such a state. So a new leader first raises the format and runs the migrations. Until then
+// it decides nothing, sends nothing to agents and accepts no changes. Processes and routers keep running meanwhile.
 
-const (
-	// oldNodeWait is how long a silent node with an old agent delays the raise. It may be gone for good.
-	oldNodeWait = 30 * time.Second
-	// floorWait is how long a call waits for the raise, which takes a moment if all machines are ready for it.
-	floorWait = 5 * time.Second
-)
-
-func atFloor(v *state.View) bool { return v.Format() >= state.FormatFloor }
+// floorWait is how long a call waits for the raise and the migrations. They take a moment if all servers are ready.
+const floorWait = 5 * time.Second
 
 // raiseToFloor returns when the rack has at least the oldest format that this program serves. While it waits for
-// machines, it only records which versions they run.
+// servers, it only records which versions the machines run.
 func (s *Server) raiseToFloor(ctx context.Context) error {
-	if atFloor(s.store.View()) {
+	if s.store.View().AtFloor() {
 		return nil
 	}
 	defer s.dispatch.RegisterOnly()()
@@ -47,25 +40,22 @@ func (s *Server) raiseToFloor(ctx context.Context) error {
 		return s.raiseWhenReady(waiting)
 	})
 	err := group.Wait()
-	if atFloor(s.store.View()) {
+	if s.store.View().AtFloor() {
 		return nil
 	}
 	return err
 }
 
 func (s *Server) raiseWhenReady(ctx context.Context) error {
-	began := time.Now()
 	var logged []string
 	for ctx.Err() == nil {
-		v, heard := s.store.View(), s.dispatch.Heartbeats()
-		behind := behindFloor(v, func(id api.NodeID) bool {
-			return time.Since(began) < oldNodeWait || time.Since(heard[id]) < oldNodeWait
-		})
+		v := s.store.View()
+		behind := v.ServersBehind(state.FormatFloor)
 		if len(behind) == 0 {
 			return term.Try(ctx, s.store, time.Now, state.RaiseFormat{To: state.FormatFloor})
 		}
 		if !slices.Equal(behind, logged) {
-			s.cfg.Log.Warn("the rack accepts no changes until these machines are upgraded", "machines", behind)
+			s.cfg.Log.Warn("the rack accepts no changes until these servers are upgraded", "servers", behind)
 			logged = behind
 		}
 		s.recordProcessed(v.Index()) // so that the store's watchdog does not take the wait for a hang
@@ -74,36 +64,42 @@ func (s *Server) raiseWhenReady(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// behindFloor lists the machines that cannot read the floor: all such servers, and the nodes that may be running.
-func behindFloor(v *state.View, mayRun func(api.NodeID) bool) (machines []string) {
-	for _, name := range v.ServersBehind(state.FormatFloor) {
-		machines = append(machines, "server "+name)
+// migrate converts the records of older versions, and then lets calls change the rack.
+func (s *Server) migrate(ctx context.Context) error {
+	if err := migrate.Run(ctx, s.parts.Migrations); err != nil {
+		return err
 	}
-	for n := range v.Nodes() {
-		if n.Status == api.NodeReady && !n.Reads(state.FormatFloor) && mayRun(n.ID) {
-			machines = append(machines, fmt.Sprintf("node %s (%s)", n.Name, cmp.Or(n.Version, "unknown version")))
-		}
+	select {
+	case <-s.migrated: // in an earlier term
+	default:
+		close(s.migrated)
 	}
-	return machines
+	return nil
 }
 
-// awaitFloor delays a call that changes the rack until the format has been raised, and refuses it if that takes long.
-// A server can always be removed, because a lost one would prevent the raise forever.
+// awaitFloor delays a call that changes the rack until the leader has migrated it, and refuses the call if that takes
+// long. A server can always be removed, because a lost one would prevent the raise forever.
 func (s *Server) awaitFloor(ctx context.Context, method string) error {
-	if atFloor(s.store.View()) || !s.store.IsLeader() || method == calls.RemoveServer.Call.Path() {
+	if s.store.View().Format() == state.FormatNewest || !s.store.IsLeader() || method == calls.RemoveServer.Call.Path() {
 		return nil
 	}
 	changes := func(c *calls.Call) bool { return c.Path() == method && !c.Effect.Reads() }
-	if !slices.ContainsFunc(calls.All(), changes) || term.AwaitFor(ctx, s.store, floorWait, atFloor) {
+	if !slices.ContainsFunc(calls.All(), changes) {
 		return nil
 	}
+	select {
+	case <-s.migrated:
+		return nil
+	case <-ctx.Done():
+	case <-time.After(floorWait):
+	}
 	v := s.store.View()
-	behind := behindFloor(v, func(api.NodeID) bool { return true })
+	behind := v.ServersBehind(state.FormatFloor)
 	if len(behind) == 0 {
-		return pb.Error(api.Errorf(api.CodeUnavailable, "the rack is still raising its data format; try again"))
+		return pb.Error(api.Errorf(api.CodeUnavailable, "the rack is still converting its stored data; try again"))
 	}
 	return pb.Error(api.Errorf(api.CodeConflict,
-		"the rack has data format %d, and accepts no changes until these machines are upgraded: %s; see: slipway rack upgrade",
+		"the rack has data format %d, and accepts no changes until these servers are upgraded: %s; see: slipway rack upgrade",
 		v.Format(), strings.Join(behind, ", ")))
 }
 

@@ -206,6 +206,7 @@ type Server struct {
 	selfListener               *memoryListener // a second listener of the gRPC server, for selfConn
 	selfConn                   *grpc.ClientConn
 	ready                      chan struct{}
+	migrated                   chan struct{} // closed when this server has run the migrations as the leader
 }
 
 // New opens the data directory and the listeners, and joins the rack if cfg says so. Run then serves.
@@ -219,7 +220,8 @@ func New(ctx context.Context, cfg Config) (*Server, error) {
 	if cfg.MeasureDisk == nil {
 		cfg.MeasureDisk = statfs.Measure
 	}
-	s := &Server{cfg: cfg, ready: make(chan struct{}), seen: map[string]serverHealth{}, machineSecret: auth.NewSecret()}
+	s := &Server{cfg: cfg, ready: make(chan struct{}), migrated: make(chan struct{}), seen: map[string]serverHealth{},
+		machineSecret: auth.NewSecret()}
 	s.panics = panics.NewRecorder(cfg.Log)
 	if err := s.open(ctx); err != nil {
 		s.close()

@@ -8,6 +8,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/server/migrate"
 )
 
 // ListDeleted lists the deleted apps that can be restored.
@@ -37,6 +38,9 @@ func (s *Server) UndeleteApp(ctx context.Context, r *pb.AppRequest) (*api.AppInf
 		err = s.repeated(req, "undelete", err)
 	}
 	if err != nil {
+		return nil, err
+	}
+	if err := migrate.Run(ctx, s.migrations()); err != nil { // an older version may have deleted the app
 		return nil, err
 	}
 	name, _, _ := strings.Cut(r.GetApp(), ".") // an ID begins with the name and a dot

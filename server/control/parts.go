@@ -7,6 +7,7 @@ import (
 	"slipway/server/cloud/moves"
 	"slipway/server/develop"
 	"slipway/server/metrics"
+	"slipway/server/migrate"
 	"slipway/server/proposals"
 	"slipway/server/releases"
 	"slipway/server/renames"
@@ -18,17 +19,18 @@ import (
 // Parts are the components that share memory or rules with the calls. A Server never starts their loops: the leader
 // does, in server/leader.go.
 type Parts struct {
-	Releases  *releases.Maker
-	Metrics   *metrics.Engine
-	Troubles  *watch.Watcher
-	Builds    *builds.Finisher
-	Proposals *proposals.Runner
-	Clones    *clones.Runner
-	Develop   *develop.Sessions
-	SharedEnv *sharedenv.Runner
-	Renames   renames.Runner
-	Moves     moves.Runner
-	Logins    logins.Renewer
+	Releases   *releases.Maker
+	Metrics    *metrics.Engine
+	Troubles   *watch.Watcher
+	Builds     *builds.Finisher
+	Proposals  *proposals.Runner
+	Clones     *clones.Runner
+	Develop    *develop.Sessions
+	SharedEnv  *sharedenv.Runner
+	Renames    renames.Runner
+	Moves      moves.Runner
+	Logins     logins.Renewer
+	Migrations migrate.Config
 }
 
 // Parts returns the components that are connected to this Server.
@@ -36,7 +38,7 @@ func (s *Server) Parts() Parts {
 	c := &s.cfg
 	return Parts{
 		Releases: s.releases, Metrics: s.metrics, Troubles: s.troubles,
-		Proposals: s.proposals, Develop: s.develop, SharedEnv: s.sharedEnv,
+		Proposals: s.proposals, Develop: s.develop, SharedEnv: s.sharedEnv, Migrations: s.migrations(),
 		Builds: &builds.Finisher{
 			Store: c.Store, Secrets: s.secrets, Releases: s.releases, Content: s.content,
 			Rand: c.Rand, Now: c.Now, Log: c.Log, Hold: s.proposals.HoldBuild,
@@ -81,4 +83,8 @@ func (s *Server) connect() {
 		Store: c.Store, Secrets: s.secrets, Now: c.Now, Log: c.Log,
 		As: c.As, ReadStore: c.ReadStore, Deploy: s.deployShared,
 	}
+}
+
+func (s *Server) migrations() migrate.Config {
+	return migrate.Config{Store: s.cfg.Store, Releases: s.releases, Now: s.cfg.Now, Log: s.cfg.Log}
 }

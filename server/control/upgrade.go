@@ -10,6 +10,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/server/migrate"
 )
 
 // PlanUpgrade returns the progress of an upgrade, and whether the next machine may be upgraded now.
@@ -35,6 +36,9 @@ func (s *Server) FinishUpgrade(ctx context.Context, r *pb.FinishUpgradeRequest) 
 		return nil, err
 	}
 	if _, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "finish", state.RaiseFormat{To: u.Reads}); err != nil {
+		return nil, err
+	}
+	if err := migrate.Run(ctx, s.migrations()); err != nil {
 		return nil, err
 	}
 	return document(s.upgrade(s.cfg.Store.View()))

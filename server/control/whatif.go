@@ -159,7 +159,7 @@ func (q *Inspector) newServices(app api.AppName, text string, set map[string]str
 	if err != nil {
 		return nil, fmt.Errorf("the manifest cannot be deployed: %w", err)
 	}
-	specs := releases.SizedSpecs(q.View, m)
+	specs := releases.SizedSpecs(m)
 	if len(specs) == 0 {
 		return nil, api.Errorf(api.CodeInvalid, "the manifest has no services")
 	}

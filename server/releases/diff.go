@@ -57,7 +57,7 @@ func DiffServices(from, to []api.ServiceSpec) []api.ServiceDiff {
 			out = append(out, api.ServiceDiff{Service: spec.Name, Change: changeAdd})
 			continue
 		}
-		fields := slices.DeleteFunc(DiffValues(old, after[spec.Name], true), onlyLearnsDefaults)
+		fields := DiffValues(old, after[spec.Name], true)
 		if len(fields) > 0 {
 			out = append(out, api.ServiceDiff{Service: spec.Name, Change: changeChange, Fields: fields})
 		}
@@ -68,12 +68,6 @@ func DiffServices(from, to []api.ServiceSpec) []api.ServiceDiff {
 		}
 	}
 	return out
-}
-
-// onlyLearnsDefaults reports whether a difference is only that one release does not say yet which of its sizes are
-// defaults. MarkDefaults records that shortly after an upgrade.
-func onlyLearnsDefaults(d api.ValueDiff) bool {
-	return d.Name == "scale.defaults" && d.Change != changeChange
 }
 
 // fieldsByService flattens services to "scale.count" → "2".

@@ -1,7 +1,7 @@
 // Package releases makes a release from a build and an environment, and checks whether it can be deployed.
 //
 // It returns records, and leaves it to its callers to store them: the control API, the finisher of builds and the
-// runner of proposals. Only MarkDefaults, which updates the releases of older versions, changes the state.
+// runner of proposals.
 package releases
 
 import (

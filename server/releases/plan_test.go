@@ -204,14 +204,11 @@ func TestPlanProperties(t *testing.T) {
 	})
 }
 
-func TestPlanIgnoresDefaultsThatAreNotKnownYet(t *testing.T) {
+func TestPlanShowsADefaultThatBecomesAReservation(t *testing.T) {
 	sized := func(d api.Defaults) *api.ServiceSpec {
 		spec := site("web")
 		spec.Scale.Defaults = d
 		return &spec
-	}
-	if got := changedSettings(sized(api.DefaultsUnknown), sized(api.DefaultsBoth)); len(got) > 0 {
-		t.Errorf("after an upgrade, the changes are %q", got)
 	}
 	if got := changedSettings(sized(api.DefaultsBoth), sized(api.DefaultsCPU)); len(got) != 1 || got[0] != "scale" {
 		t.Errorf("for a default that becomes a reservation, the changes are %q", got)

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"slipway/api"
-	"slipway/raftstore/state"
 )
 
 // upgrade finds an upgrade that is not finished: machines have different versions, or the format is still the old one.
@@ -44,8 +43,8 @@ func (s *search) upgrade() {
 	default:
 		return
 	}
-	if s.v.Format() < state.FormatFloor {
-		t.Advice = "Until you have upgraded every machine, the rack accepts no changes and replaces no processes."
+	if !s.v.AtFloor() {
+		t.Advice = "Until you have upgraded every server, the rack accepts no changes and replaces no processes."
 	}
 	s.add(t)
 }
