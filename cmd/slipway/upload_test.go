@@ -216,11 +216,10 @@ func TestUploadOfChangesFallsBack(t *testing.T) {
 	need.Time(t)
 	a := newEditedApp(t)
 	for what, harm := range map[string]func(m *pb.UploadSourceRequest){
-		"an older server ignores the fields": func(m *pb.UploadSourceRequest) { m.Base, m.BaseOffset, m.BaseSize = "", 0, 0 },
-		"no base is named":                   func(m *pb.UploadSourceRequest) { m.Base = "" },
-		"a place before the base":            func(m *pb.UploadSourceRequest) { m.BaseOffset = -1 },
-		"a size below zero":                  func(m *pb.UploadSourceRequest) { m.BaseSize = -m.BaseSize },
-		"the base goes":                      func(m *pb.UploadSourceRequest) { a.withBase(m, os.Remove) },
+		"no base is named":        func(m *pb.UploadSourceRequest) { m.Base = "" },
+		"a place before the base": func(m *pb.UploadSourceRequest) { m.BaseOffset = -1 },
+		"a size below zero":       func(m *pb.UploadSourceRequest) { m.BaseSize = -m.BaseSize },
+		"the base goes":           func(m *pb.UploadSourceRequest) { a.withBase(m, os.Remove) },
 		"the base is cut": func(m *pb.UploadSourceRequest) {
 			a.withBase(m, func(file string) error { return os.Truncate(file, 1000) })
 		},

@@ -131,10 +131,10 @@ func (s CLI) listApps(ctx context.Context) error {
 	})
 }
 
-// statusText returns the status of an app, with its troubles. Older racks only say which services are down.
+// statusText returns the status of an app, with its troubles.
 func statusText(a *api.AppInfo) string {
 	if a.Troubles.IsZero() {
-		return downText(a)
+		return a.Status
 	}
 	return a.Status + ", " + strings.Join(a.Troubles.All(), ", ")
 }

@@ -115,7 +115,7 @@ func (s CLI) deleteApp(ctx context.Context, app api.AppName, f deleteFlags) erro
 // not asked, because existing ones could not answer, and a deleted app can be restored.
 func (s CLI) confirmDeletion(ctx context.Context, rack *client.Client, app api.AppName, yes bool) error {
 	volumes, err := rack.Volumes(ctx, app)
-	if err != nil || len(volumes) == 0 { // the deletion reports errors; an older rack has no such call
+	if err != nil || len(volumes) == 0 { // the deletion reports errors
 		if yes || !s.Attended() || api.CodeOf(err) == api.CodeNotFound {
 			return nil
 		}
@@ -151,7 +151,7 @@ func (s CLI) awaitGone(ctx context.Context, rack *client.Client, app api.AppName
 func (s CLI) printUndeleteHint(ctx context.Context, rack *client.Client, app api.AppName) {
 	deleted, err := rack.DeletedApps(ctx)
 	if err != nil {
-		return // the app is deleted anyway; an older rack keeps nothing
+		return // the app is deleted anyway
 	}
 	last := api.DeletedApp{}
 	for _, d := range deleted {

@@ -73,8 +73,8 @@ func (s CLI) dryRun(ctx context.Context, rack *client.Client, app api.AppName, d
 		return m.Explain(err)
 	}
 	if w.Plan == nil {
-		return api.Errorf(api.CodeConflict, "the rack made no plan: a dry run needs a rack of version 0.5 or later, and a "+
-			"token that may deploy %s; to check only the capacity, run: slipway rack what-if deploy", app)
+		return api.Errorf(api.CodeConflict, "the rack made no plan: a dry run needs a token that may deploy %s; "+
+			"to check only the capacity, run: slipway rack what-if deploy", app)
 	}
 	err = s.Print(w, func() error {
 		if err := s.printDeploymentPlan(w.Plan); err != nil || w.Fits {

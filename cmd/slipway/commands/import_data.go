@@ -49,7 +49,7 @@ func (s CLI) importData(
 	err = s.LongStep("Starting the resources", func(line *shell.Activity) (string, error) {
 		d, err := rack.PromoteResources(ctx, p.App, string(release))
 		if err != nil {
-			return "", explainOldRack(err)
+			return "", err
 		}
 		return "", s.awaitOperation(ctx, rack, &api.Operation{ID: api.OperationID(d.ID), App: p.App}, line)
 	})

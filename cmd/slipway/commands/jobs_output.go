@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
-	"unicode/utf8"
 
 	"slipway/api"
 	"slipway/api/client"
@@ -17,9 +15,6 @@ import (
 // The log of a task can end a moment after the task. It is read again endTries times, endPause apart.
 const endTries, endPause = 5, time.Second
 
-// cutAt is the length at which a rack before version 0.4 cuts a line in two.
-const cutAt = 64 << 10
-
 // errNoLog is no loss if the task has never run.
 var errNoLog = errors.New("no node has it any more")
 
@@ -27,11 +22,10 @@ var errNoLog = errors.New("no node has it any more")
 type taskOutput struct {
 	stdout, stderr io.Writer
 
-	tries   map[api.ProcessID]*tryOutput
-	lost    uint64 // lines
-	found   bool   // a node has the log of a try
-	altered bool   // by a rack that sends text
-	unread  string // why the logs of a node could not be read
+	tries  map[api.ProcessID]*tryOutput
+	lost   uint64 // lines
+	found  bool   // a node has the log of a try
+	unread string // why the logs of a node could not be read
 }
 
 // tryOutput is how far the output of one try is printed.
@@ -115,8 +109,7 @@ func (o *taskOutput) note(l *api.LogLine) {
 		o.lost += l.Seq - try.last
 	default:
 		o.lost += l.Seq - try.last - 1
-		o.altered = o.altered || len(l.Text) == cutAt || strings.ContainsRune(l.Text, utf8.RuneError)
-		try.open = l.Bytes != ""
+		try.open = true
 	}
 	try.last = max(try.last, l.Seq)
 }
@@ -143,8 +136,6 @@ func (o *taskOutput) fault() error {
 		return errors.New("its node does not have its end")
 	case !o.found:
 		return errNoLog
-	case o.altered:
-		return errors.New("this rack cuts long lines, and replaces bytes that are not UTF-8; upgrade it: slipway rack upgrade")
 	}
 	return nil
 }

@@ -13,14 +13,10 @@ func TestTheOutputOfATaskIsExactOrAFault(t *testing.T) {
 	piece := func(seq uint64, text string) api.LogLine {
 		return api.LogLine{Process: "p", Stream: "stdout", Seq: seq, Bytes: api.Binary(text)}
 	}
-	old := func(seq uint64, text string) api.LogLine {
-		return api.LogLine{Process: "p", Stream: "stdout", Seq: seq, Text: text}
-	}
 	end := api.LogLine{Process: "p", Stream: "system", End: true}
 	started := api.LogLine{Process: "p", Stream: "system", Seq: 9, Text: "started"}
 	dropped := api.LogLine{Process: "p", Stream: "system", Seq: 3, Dropped: 2}
 	down := api.LogLine{Stream: "system", Text: "node n2 is down"}
-	long := strings.Repeat("x", cutAt)
 	for name, c := range map[string]struct {
 		lines      []api.LogLine
 		out, fault string
@@ -35,11 +31,6 @@ func TestTheOutputOfATaskIsExactOrAFault(t *testing.T) {
 		"the node is lost":       {[]api.LogLine{piece(1, "a"), down}, "a", "n2 is down"},
 		"nothing was read":       {[]api.LogLine{down}, "", "n2 is down"},
 		"the log is gone":        {nil, "", "no node has it"},
-		"an old rack, no output": {[]api.LogLine{started}, "", ""},
-		"an old rack":            {[]api.LogLine{old(1, "a"), old(2, "")}, "a\n\n", ""},
-		"an old rack loses":      {[]api.LogLine{old(2, "b")}, "b\n", "1 line "},
-		"an old rack replaces":   {[]api.LogLine{old(1, "\ufffd")}, "\ufffd\n", "upgrade it"},
-		"an old rack cuts":       {[]api.LogLine{old(1, long)}, long + "\n", "upgrade it"},
 	} {
 		var out strings.Builder
 		o := &taskOutput{stdout: &out, stderr: io.Discard, tries: map[api.ProcessID]*tryOutput{}}

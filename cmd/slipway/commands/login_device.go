@@ -36,7 +36,7 @@ func (s CLI) askToken(ctx context.Context, target client.Context, browser bool) 
 	case browser:
 		return "", err
 	}
-	return s.ReadSecret(ctx, "Token: ") // the rack has no provider, or is older; the login reports other errors
+	return s.ReadSecret(ctx, "Token: ") // the rack has no provider; the login reports other errors
 }
 
 // awaitApproval shows the link of a device login, and waits until a person has answered.

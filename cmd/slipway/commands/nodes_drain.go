@@ -100,11 +100,7 @@ func (s CLI) drain(ctx context.Context, node string, f drainFlags) error {
 	}
 	began := s.Now()
 	err = s.Step("Draining node "+n.Name, func() (string, error) {
-		now, err := rack.UpdateNode(ctx, string(n.ID), client.NodeChange{Draining: new(true), Deadline: f.deadline})
-		if err == nil && f.deadline != nil && now.DrainDeadline.IsZero() {
-			err = api.Errorf(api.CodeConflict, "node %s is draining, but without a deadline, because the rack is too old "+
-				"for that; to cancel the drain: slipway nodes uncordon %s", n.Name, n.ID)
-		}
+		_, err := rack.UpdateNode(ctx, string(n.ID), client.NodeChange{Draining: new(true), Deadline: f.deadline})
 		return "", err
 	})
 	if err == nil && f.wait && !f.noWait {

@@ -178,15 +178,10 @@ func (s CLI) followOperation(
 	})
 }
 
-// awaitChange waits for the restore, upgrade or move of a record, and returns the record then. A rack before format 13
-// gives it no course, and older says when it has ended there.
+// awaitChange waits for the restore, upgrade or move of a record, and returns the record then.
 func (s CLI) awaitChange(
 	ctx context.Context, rack *client.Client, r *api.VolumeRecord, course *api.Course, line *shell.Activity,
-	older func(*api.VolumeStatus) (more bool, err error),
 ) (api.VolumeStatus, error) {
-	if course == nil {
-		return s.awaitVolume(ctx, rack, r, older)
-	}
 	op := api.Operation{ID: course.ID, App: r.App, Kind: "operation", Volumes: []api.VolumeID{r.ID}}
 	return s.awaitData(ctx, rack, &op, line)
 }

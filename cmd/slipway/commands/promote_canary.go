@@ -41,7 +41,7 @@ func canaryFigures(f api.CanaryFigures) string {
 	if f.ClientErrors > 0 {
 		text += fmt.Sprintf(", %d with 4xx", f.ClientErrors)
 	}
-	if f.Latency > 0 { // with two digits, also from the receipt of an older rack
+	if f.Latency > 0 { // with two digits
 		digits := len(strconv.FormatInt(int64(f.Latency), 10))
 		text += fmt.Sprintf(", p90 %s", f.Latency.Round(time.Duration(math.Pow10(digits-2))))
 	}

@@ -141,7 +141,7 @@ func checkPlace(ctx context.Context, rack *client.Client, app api.AppName, at cl
 		}
 		names = append(names, string(one.Name))
 	}
-	resources, _ := rack.Resources(ctx, app) // an older rack has none; the call below reports other errors
+	resources, _ := rack.Resources(ctx, app) // the call below reports errors
 	if slices.ContainsFunc(resources, func(r api.ResourceInfo) bool {
 		return r.Service != "" && r.Service == at.Service
 	}) {

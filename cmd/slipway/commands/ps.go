@@ -103,7 +103,6 @@ func (s CLI) listProcesses(ctx context.Context, f client.ProcessFilter, everywhe
 }
 
 // releaseName returns a release for a table: on a terminal its number, as in the console, and for scripts its ID.
-// Older racks do not tell the number.
 func (s CLI) releaseName(id api.ReleaseID, number int) string {
 	if number == 0 || shell.Terminal(s.Out) == nil {
 		return string(id)

@@ -101,10 +101,9 @@ func (s CLI) rackLogs(ctx context.Context, events client.EventQuery, filter stri
 	return group.Wait()
 }
 
-// eventsOnly drops the error of those who may not see the lines, and of older racks, which have none. They get the
-// events.
+// eventsOnly drops the error of those who may not see the lines. They get the events.
 func eventsOnly(err error) error {
-	if code := api.CodeOf(err); code == api.CodeInvalid || code == api.CodeDenied {
+	if api.CodeOf(err) == api.CodeDenied {
 		return nil
 	}
 	return err

@@ -96,7 +96,7 @@ func (s CLI) printRouteStatistics(r *reports.Report, limit int) error {
 	period := fmt.Sprintf("from %s to %s", r.From.UTC().Format(shell.StampLayout), r.To.UTC().Format(shell.StampLayout))
 	if len(r.Routes) == 0 {
 		return s.Println("No requests were recorded " + period + ".\n" +
-			"New requests appear within 15 seconds. Nodes older than version 0.5 record none.")
+			"New requests appear within 15 seconds.")
 	}
 	var rows [][]string
 	for _, route := range shell.Newest(r.Routes, limit) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/url"
 	"strings"
 	"time"
 
@@ -98,7 +97,7 @@ func othersNote(ctx context.Context, rack *client.Client, app api.AppName, name 
 type copied struct {
 	From  api.ResourceName `json:"from"`
 	To    api.ResourceName `json:"to"`
-	Bytes api.Bytes        `json:"bytes"` // of the dump; 0 for a cache in an older rack
+	Bytes api.Bytes        `json:"bytes"` // of the dump
 	Took  time.Duration    `json:"took"`
 }
 
@@ -121,10 +120,6 @@ func (s CLI) copyResource(
 		return r.Process != "" && engines.Of(r.Type).Dump.Load == engine.ByReplication
 	}
 	if from != to && runs(&source) && runs(&target) {
-		if len(target.Import) == 0 { // an older rack
-			return 0, copyCache(ctx, rack, cacheOfApp{ResourceInfo: source, App: app},
-				cacheOfApp{ResourceInfo: target, App: app}, true)
-		}
 		if err := checkEmptyCache(ctx, rack, app, &target); err != nil {
 			return 0, err
 		}
@@ -147,34 +142,4 @@ func checkEmptyCache(ctx context.Context, rack *client.Client, app api.AppName, 
 			"nothing was copied to %s, because it has data already; to delete it, type FLUSHALL in its console", r.Name)
 	}
 	return nil
-}
-
-// cacheOfApp is a resource of an app whose type has Tools.Copy.
-type cacheOfApp struct {
-	api.ResourceInfo
-
-	App api.AppName
-}
-
-// copyCache replaces all data of a cache with those of another one. It gets them from there without this machine. With
-// keep, it refuses to replace any.
-func copyCache(ctx context.Context, rack *client.Client, from, to cacheOfApp, keep bool) error {
-	at, err := url.Parse(from.URLOf(from.App))
-	if err != nil || at.Host == "" {
-		return api.Errorf(api.CodeDenied, "resource %s of app %s is %s, and you may not see its URL; ask a deployer",
-			from.Name, from.App, from.Status)
-	}
-	script := engines.Of(to.Type).Tools().Copy
-	if keep {
-		script = "keep=yes\n" + script
-	}
-	password, _ := at.User.Password()
-	var said bytes.Buffer
-	code, err := rack.Exec(ctx, to.App, client.Exec{Process: to.Process, Command: []string{"sh", "-c", script}},
-		client.Streams{In: strings.NewReader(fmt.Sprintln(at.Hostname(), at.Port(), password)), Err: &said})
-	if err == nil && code != 0 {
-		err = api.Errorf(api.CodeConflict, "resource %s ended the copy with code %d: %s", to.Name, code,
-			bytes.TrimSpace(said.Bytes()))
-	}
-	return err
 }

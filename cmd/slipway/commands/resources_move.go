@@ -71,11 +71,7 @@ func (s CLI) moveResource(ctx context.Context, name api.ResourceName, to string,
 			return err
 		}
 	}
-	move := s.followMove
-	if !plan.RackDrives {
-		move = s.driveMove
-	}
-	done, err := move(ctx, rack, app, &plan, to)
+	done, err := s.followMove(ctx, rack, app, &plan, to)
 	if err != nil {
 		return err
 	}

@@ -49,18 +49,3 @@ func (s CLI) followMove(
 		Stopped: op.Ended.Sub(op.Record.Stopped),
 	}, nil
 }
-
-// driveMove takes each step of a move itself, for a rack before version 0.5.
-func (s CLI) driveMove(
-	ctx context.Context, rack *client.Client, app api.AppName, plan *managed.Move, to string,
-) (done client.Moved, err error) {
-	work := &shell.Work{
-		What: "the move of " + string(plan.Name),
-		Then: "the rack undoes an unfinished move; see: slipway resources -a " + string(app),
-	}
-	err = s.Follow(ctx, work, func(ctx context.Context) (err error) {
-		done, err = rack.Move(ctx, app, plan.Name, to, s.Step)
-		return err
-	})
-	return done, err
-}

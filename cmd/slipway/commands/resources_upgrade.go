@@ -80,10 +80,9 @@ type upgraded struct {
 func (s CLI) followUpgrade(ctx context.Context, rack *client.Client, begun *api.VolumeRecord) error {
 	up := begun.Restore.Upgrade
 	done := upgraded{Resource: begun.Name(), From: up.From, To: up.To.Image, Generation: begun.Restore.Into.Number}
-	more := func(v *api.VolumeStatus) (bool, error) { return v.AwaitRestore(done.Generation, v.Ready, s.Now()) }
 	err := s.Step("Checking "+done.Resource+" with "+done.To, func() (string, error) {
 		_, err := s.awaitVolume(ctx, rack, begun, func(v *api.VolumeStatus) (bool, error) {
-			again, err := more(v)
+			again, err := v.AwaitRestore(done.Generation, v.Ready, s.Now())
 			return again && v.Restoring() && !v.Isolated(), err
 		})
 		return "", err
@@ -94,7 +93,7 @@ func (s CLI) followUpgrade(ctx context.Context, rack *client.Client, begun *api.
 	var now api.VolumeStatus
 	seen := s.Now()
 	err = s.LongStep("Copying its data", func(line *shell.Activity) (_ string, err error) {
-		now, err = s.awaitChange(ctx, rack, begun, begun.Restore.Course, line, more)
+		now, err = s.awaitChange(ctx, rack, begun, begun.Restore.Course, line)
 		done.Pause = s.Now().Sub(seen)
 		return "it was down for about " + shell.FormatDuration(done.Pause), err
 	})

@@ -92,32 +92,7 @@ func (s CLI) rollback(ctx context.Context, release string, codeOnly bool, p Prom
 // previousRelease asks the rack where a rollback would go, so that the command can name the release before it begins.
 func previousRelease(ctx context.Context, rack *client.Client, app api.AppName) (string, error) {
 	r, err := rack.Release(ctx, app, client.PreviousRelease)
-	if api.CodeOf(err) == api.CodeNotFound {
-		return liveBefore(ctx, rack, app)
-	}
 	return fmt.Sprintf("v%d", r.Number), err
-}
-
-// liveBefore works out the previous release for a rack before version 0.6.
-func liveBefore(ctx context.Context, rack *client.Client, app api.AppName) (string, error) {
-	deployments, err := rack.Deployments(ctx, app)
-	if err != nil {
-		return "", err
-	}
-	for _, d := range deployments {
-		if d.Status != api.DeploySucceeded {
-			continue
-		}
-		r, err := rack.Release(ctx, app, string(d.Release))
-		if err != nil {
-			return "", err
-		}
-		diff, err := rack.DiffReleases(ctx, app, "", string(r.ID), false)
-		if err != nil || !r.Stopped && (diff.Builds[0] != diff.Builds[1] || len(diff.Env) > 0) {
-			return fmt.Sprintf("v%d", r.Number), err
-		}
-	}
-	return "", api.Errorf(api.CodeConflict, "app %s had no other release live; see: slipway releases -a %[1]s", app)
 }
 
 // sayVariables names the variables that a deployment changes. back means that it is a rollback.

@@ -130,10 +130,6 @@ func (t *testResources) startOne(ctx context.Context, r *manifest.Resource) (str
 			return "", err
 		}
 		t.attached.Go(func() { t.stayAttached(ctx, p.ID) })
-		if !p.Variables {
-			return "", api.Errorf(api.CodeConflict,
-				"the rack is older than this command and cannot create resources for tests; to use those of the app, add --live")
-		}
 		if p, err = t.awaitRunning(ctx, p); err != nil {
 			return "", err
 		}

@@ -294,20 +294,12 @@ func (s CLI) awaitVolume(
 			return true, api.Errorf(api.CodeNotFound, "the volume of %s was deleted", r.Name())
 		}
 		now = all[i]
-		if why := awaited(&now); why != "" && why != told {
-			told = why
-			s.Say("Waiting: %s", shell.OneLine(why))
+		if now.WaitsFor != nil && now.WaitsFor.Text != told {
+			told = now.WaitsFor.Text
+			s.Say("Waiting: %s", shell.OneLine(told))
 		}
 		again, err := more(&now)
 		return !again || err != nil, err
 	})
 	return now, err
-}
-
-// awaited returns what the restore, upgrade or move of a record waits for; "" for nothing.
-func awaited(v *api.VolumeStatus) string {
-	if v.WaitsFor != nil {
-		return v.WaitsFor.Text
-	}
-	return prefixed("no node has room: ", v.Waiting) // in an older rack
 }

@@ -50,9 +50,7 @@ func (s CLI) moveVolume(ctx context.Context, name, node string, yes bool) error 
 		if err != nil {
 			return "", err
 		}
-		v, err = s.awaitChange(ctx, rack, &begun, begun.Move.Course, line, func(now *api.VolumeStatus) (bool, error) {
-			return now.AwaitMove(begun.Move.Into.Number, now.Ready || now.Idle, s.Now())
-		})
+		v, err = s.awaitChange(ctx, rack, &begun, begun.Move.Course, line)
 		if err != nil {
 			return "", err
 		}

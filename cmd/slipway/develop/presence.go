@@ -53,10 +53,6 @@ func (s CLI) enter(ctx context.Context, rack *client.Client, app api.AppName, f 
 		return p, nil
 	case <-p.ended:
 		stop()
-		if api.CodeOf(p.err) == api.CodeInvalid && api.HasReason(p.err, api.ReasonTooOld) {
-			return nil, fmt.Errorf("the rack is older than this command and cannot start apps for developers; upgrade it: %w",
-				p.err)
-		}
 		return nil, p.err
 	case <-ctx.Done():
 		return nil, errors.Join(ctx.Err(), s.leave(p))

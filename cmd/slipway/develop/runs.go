@@ -25,10 +25,8 @@ func (s *session) startRuns(ctx context.Context) error {
 			continue
 		}
 		err := s.openGate(ctx, id, s.syncRun(ctx, id, run.service))
-		switch code := api.CodeOf(err); {
-		case api.HasReason(err, api.ReasonCannotRun):
-			s.sayOnce(fmt.Sprintf("process %s has started without your changes, because its node is too old; upgrade it", id))
-		case err != nil && code != api.CodeConflict && code != api.CodeNotFound: // a short command may have ended already
+		code := api.CodeOf(err)
+		if err != nil && code != api.CodeConflict && code != api.CodeNotFound { // a short command may have ended already
 			problems = append(problems, fmt.Errorf("start the command of process %s: %w", id, err))
 			continue
 		}

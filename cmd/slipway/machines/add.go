@@ -36,7 +36,7 @@ func (o *Operator) Add(ctx context.Context, j Joining, servers bool) (Installed,
 	if err != nil {
 		return Installed{}, err
 	}
-	o.checks, o.accept = checkFlags(info, rack), j.Accept
+	o.checks, o.accept = checkFlags(info), j.Accept
 	var all []newcomer
 	err = o.step("Checking "+shell.Count(len(hosts), "machine"), func() error {
 		toward, _ := netip.ParseAddr(hostOf(leader.Addr)) // if it is a name, the default route decides
@@ -51,7 +51,7 @@ func (o *Operator) Add(ctx context.Context, j Joining, servers bool) (Installed,
 	if err != nil {
 		return Installed{}, err
 	}
-	if o.comesFromOutside(ctx, rack) {
+	if o.comesFromOutside(rack) {
 		faceOutside(ctx, all)
 	}
 	in := newcomers{Joining: j, all: all, version: leader.Version}
@@ -70,16 +70,14 @@ func (o *Operator) Add(ctx context.Context, j Joining, servers bool) (Installed,
 	return done, err
 }
 
-// comesFromOutside reports whether this computer reaches the rack at an address that no server has in it, and
-// new servers can have such a second one.
-func (o *Operator) comesFromOutside(ctx context.Context, rack fleet) bool {
+// comesFromOutside reports whether this computer reaches the rack at an address that no server has in it.
+func (o *Operator) comesFromOutside(rack fleet) bool {
 	conf, _ := o.LoadConfig() // it has connected with that
 	_, login, _ := o.ChooseRack(conf)
 	host := hostOf(login.Addr)
 	addr, _ := netip.ParseAddr(host)
 	inside := func(m member) bool { return m.server != nil && hostOf(m.server.Addr) == host }
-	u, _ := o.rack.PlanUpgrade(ctx)
-	return u.Format >= keptFormat && host != "localhost" && !addr.IsLoopback() && !slices.ContainsFunc(rack, inside)
+	return host != "localhost" && !addr.IsLoopback() && !slices.ContainsFunc(rack, inside)
 }
 
 // rememberOutside adds the second addresses of new servers to the login. The rack tells only the first ones.
@@ -303,10 +301,6 @@ func (o *Operator) join(ctx context.Context, n newcomer, role string, info api.R
 	token, secret, err := o.rack.CreateToken(ctx, client.NewToken{
 		Name: fmt.Sprintf("join-%s-%.6s", n.addr, strings.ToLower(rand.Text())), Role: "join-" + role, Life: joinTokenLife,
 	})
-	if api.CodeOf(err) == api.CodeInvalid {
-		return api.Errorf(api.CodeConflict, "version %s of the rack cannot add %s over SSH (%w); upgrade it first, or add the "+
-			"machine by hand, see docs/reference/install.md", info.Version, n.host, err)
-	}
 	if err != nil {
 		return fmt.Errorf("create a join token for %s: %w", n.host, err)
 	}

@@ -241,20 +241,11 @@ func loginName(known map[string]client.Context, trust, rack, domain string) stri
 	}
 }
 
-// checkFlags describes a rack to slipwayd check, whose fixes for firewalls admit the network that it is given. Servers
-// before version 0.5.0 do not report their network, so the subnet of one node stands for it there.
-func checkFlags(info api.RackInfo, rack fleet) string {
+// checkFlags describes a rack to slipwayd check, whose fixes for firewalls admit the network that it is given.
+func checkFlags(info api.RackInfo) string {
 	flags := fmt.Sprintf(" --http %d --https %d", info.HTTPPort, info.HTTPSPort)
 	if network, err := netip.ParsePrefix(info.Network); err == nil {
 		return flags + " --network " + network.String()
-	}
-	for _, m := range rack {
-		if m.node == nil {
-			continue
-		}
-		if subnet, err := netip.ParsePrefix(m.node.Subnet); err == nil {
-			return flags + " --network " + subnet.String()
-		}
 	}
 	return flags
 }

@@ -13,9 +13,6 @@ import (
 	"slipway/cmd/slipway/shell"
 )
 
-// keptFormat is the first format of a rack that keeps its release.
-const keptFormat = 13
-
 // parcelsOfRack returns the packages for machines that join a rack with a version: those that the user names, or else
 // those that the rack keeps, or else those beside this program.
 func (o *Operator) parcelsOfRack(ctx context.Context, machines []*facts, version string) ([]parcel, error) {
@@ -118,9 +115,6 @@ func (o *Operator) keep(ctx context.Context, used []parcel) {
 		return
 	}
 	u, err := o.rack.PlanUpgrade(ctx)
-	if err == nil && u.Format < keptFormat {
-		return
-	}
 	leader, lacking := leaderOf(group(u.Servers, u.Nodes))
 	if err = errors.Join(err, lacking); err == nil {
 		err = o.Step("Storing the package in the rack", func() (string, error) {

@@ -11,10 +11,6 @@ import (
 	"slipway/internal/lease"
 )
 
-// formatExtendedLeases is the first format in which the only server extends the leases before it stops. Every server
-// that reads it also lists the leased processes among the risks.
-const formatExtendedLeases = 15
-
 // warnOfLeases says what would stop if one of the servers that are about to restart stayed away for too long.
 func (o *Operator) warnOfLeases(ctx context.Context, due func(member) bool) error {
 	u, err := o.rack.PlanUpgrade(ctx)
@@ -29,7 +25,7 @@ func (o *Operator) warnOfLeases(ctx context.Context, due func(member) bool) erro
 	if err != nil {
 		return err
 	}
-	if text := leaseWarning(all, u.Format, risks); text != "" {
+	if text := leaseWarning(all, risks); text != "" {
 		o.Say("%s", shell.OneLine(text))
 	}
 	return nil
@@ -45,19 +41,17 @@ func (all fleet) losesLeader(due func(member) bool) bool {
 }
 
 // leaseWarning names what stops if a rack has no leader for too long; "" for nothing.
-func leaseWarning(all fleet, format uint32, risks []api.Risk) string {
+func leaseWarning(all fleet, risks []api.Risk) string {
 	var names []string
 	for _, r := range risks {
 		names = append(names, r.Leased...)
 	}
 	slices.Sort(names)
 	what, limit := strings.Join(slices.Compact(names), ", "), "a minute"
-	switch {
-	case format < formatExtendedLeases && what == "":
-		what = "any singletons, and any runs of timers with concurrency: forbid"
-	case what == "":
+	if what == "" {
 		return ""
-	case format >= formatExtendedLeases && all.voters() == 1:
+	}
+	if all.voters() == 1 {
 		limit = fmt.Sprintf("%.0f minutes", lease.Extended.Minutes())
 	}
 	return fmt.Sprintf("The rack has no leader while a server restarts. If that takes longer than %s, these will stop: %s.",

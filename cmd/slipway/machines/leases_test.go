@@ -11,16 +11,13 @@ func TestARestartNamesWhatMayStop(t *testing.T) {
 	leased := []string{"singleton shop/clock", "timer shop/bill"}
 	for name, c := range map[string]struct {
 		servers int
-		format  uint32
 		leased  []string
 		want    string
 	}{
-		"the only server":     {1, 15, leased, "10 minutes, these will stop: singleton shop/clock, timer shop/bill."},
-		"nothing has a lease": {1, 15, nil, ""},
-		"an unfinished rack":  {1, 14, leased, "a minute, these will stop: singleton shop/clock"},
-		"an older server":     {1, 14, nil, "a minute, these will stop: any singletons"},
-		"one of two servers":  {2, 15, leased, "a minute, these will stop: singleton shop/clock"},
-		"one of three":        {3, 14, leased, ""},
+		"the only server":     {1, leased, "10 minutes, these will stop: singleton shop/clock, timer shop/bill."},
+		"nothing has a lease": {1, nil, ""},
+		"one of two servers":  {2, leased, "a minute, these will stop: singleton shop/clock"},
+		"one of three":        {3, leased, ""},
 	} {
 		all := fleet{{node: &api.Node{ID: "n1"}}}
 		for range c.servers {
@@ -31,7 +28,7 @@ func TestARestartNamesWhatMayStop(t *testing.T) {
 		}
 		got := ""
 		if all.losesLeader(func(member) bool { return true }) {
-			got = leaseWarning(all, c.format, []api.Risk{{Leased: c.leased}, {Leased: c.leased}})
+			got = leaseWarning(all, []api.Risk{{Leased: c.leased}, {Leased: c.leased}})
 		}
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: %q, want %q", name, got, c.want)

@@ -252,7 +252,7 @@ func (o *Operator) connect(ctx context.Context) (err error) {
 	if o.rack, err = o.Connect(ctx); err != nil {
 		return err
 	}
-	// Older racks do not say who calls, but only admins may list tokens.
+	// Only admins may list tokens.
 	if _, err = o.rack.Tokens(ctx); api.CodeOf(err) == api.CodeDenied {
 		return api.Errorf(api.CodeDenied, "only admins may work on machines: %w", err)
 	}

@@ -8,9 +8,6 @@ import (
 	"slipway/api"
 )
 
-// pathsFormat is the first format of a rack whose nodes test the ways to each other.
-const pathsFormat = 13
-
 // pathsAgain is how long a fault must last after all new machines have reported. Another node may have found it while a
 // slow machine had no routes yet, and tests it again every few seconds.
 const pathsAgain = 15 * time.Second
@@ -18,7 +15,7 @@ const pathsAgain = 15 * time.Second
 // checkPaths waits until some new machines have sent packets to the processes of others, and fails if those are lost.
 func (o *Operator) checkPaths(ctx context.Context, added []Machine) error {
 	u, err := o.rack.PlanUpgrade(ctx)
-	if err != nil || u.Format < pathsFormat || len(u.Nodes) < 2 {
+	if err != nil || len(u.Nodes) < 2 {
 		return err
 	}
 	return o.step("Testing the network between the nodes", func() error {

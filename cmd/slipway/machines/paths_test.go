@@ -31,7 +31,7 @@ func (s slowJoin) Invoke(_ context.Context, _ string, _, out any, _ ...grpc.Call
 	}
 	switch out := out.(type) {
 	case *pb.Document:
-		out.Json = pb.Marshal(api.Upgrade{Format: pathsFormat, Nodes: []api.Node{first, added}})
+		out.Json = pb.Marshal(api.Upgrade{Nodes: []api.Node{first, added}})
 	case *pb.Documents:
 		out.Json = [][]byte{pb.Marshal(first), pb.Marshal(added)}
 	}

@@ -346,13 +346,11 @@ func TestFailuresOfSSH(t *testing.T) {
 
 // The check prints firewall rules for the network that it is given, and these must admit the processes of every node.
 func TestTheCheckOfANewMachineGetsTheWholeNetwork(t *testing.T) {
-	rack := fleet{{server: &api.Server{}}, {node: &api.Node{Subnet: "172.20.1.0/24"}}}
 	for reported, want := range map[string]string{
 		"172.20.0.0/14": " --http 80 --https 443 --network 172.20.0.0/14",
-		"":              " --http 80 --https 443 --network 172.20.1.0/24", // an older server
-		"; reboot":      " --http 80 --https 443 --network 172.20.1.0/24",
+		"; reboot":      " --http 80 --https 443",
 	} {
-		if got := checkFlags(api.RackInfo{HTTPPort: 80, HTTPSPort: 443, Network: reported}, rack); got != want {
+		if got := checkFlags(api.RackInfo{HTTPPort: 80, HTTPSPort: 443, Network: reported}); got != want {
 			t.Errorf("for the network %q, the flags are %q, want %q", reported, got, want)
 		}
 	}

@@ -57,7 +57,7 @@ func (o *Operator) Reboot(ctx context.Context, in Rebooting) (rebooted []string,
 		}
 		rebooted, due[m.id()] = append(rebooted, m.name()), false
 	}
-	if _, err := o.spread(ctx, true); err != nil {
+	if _, err := o.spread(ctx); err != nil {
 		return rebooted, err
 	}
 	return rebooted, r.forget(ctx)

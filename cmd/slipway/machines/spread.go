@@ -15,11 +15,11 @@ func Spread(ctx context.Context, s *shell.Shell, options Options) (moved int, er
 	if err := o.connect(ctx); err != nil {
 		return 0, err
 	}
-	return o.spread(ctx, false)
+	return o.spread(ctx)
 }
 
-// spread is Spread. If it is optional, a rack that is too old for it is no error.
-func (o *Operator) spread(ctx context.Context, optional bool) (moved int, err error) {
+// spread is Spread for an operator that is connected.
+func (o *Operator) spread(ctx context.Context) (moved int, err error) {
 	seen := map[api.ProcessID]bool{}
 	err = o.Step("Spreading copies", func() (string, error) {
 		for before := -1; before < len(seen); { // each copy gets the whole timeout
@@ -34,9 +34,6 @@ func (o *Operator) spread(ctx context.Context, optional bool) (moved int, err er
 				}
 				return fmt.Sprintf("the replacement of %s is not ready", now.Moving[0]), nil
 			})
-			if optional && api.CodeOf(err) == api.CodeConflict {
-				return "skipped: " + err.Error(), nil
-			}
 			if err != nil {
 				return "", late(err, "the copies are not spread yet", "see: slipway status")
 			}

@@ -74,7 +74,10 @@ func (o *Operator) approve(ctx context.Context, in newcomers) (parcels []parcel,
 	}
 	plan := Plan{Machines: make([]Planned, len(in.all)), Encrypted: encrypts(in.Encrypt, in.all)}
 	if o.rack != nil {
-		e, _ := o.rack.Encryption(ctx) // older racks have none
+		e, err := o.rack.Encryption(ctx)
+		if err != nil {
+			return nil, false, err
+		}
 		plan.Encrypted = plan.Encrypted || e.On
 	}
 	err = o.step("Making a plan", func() error {

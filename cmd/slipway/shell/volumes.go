@@ -14,7 +14,7 @@ import (
 func (s *Shell) NoteVolumes(ctx context.Context, rack *client.Client, app api.AppName, what string) {
 	records, err := rack.VolumeRecords(ctx, app)
 	if err != nil {
-		return // an older rack has no such call, and the command has done its work
+		return // the command has done its work
 	}
 	var names []string
 	for _, r := range records {
