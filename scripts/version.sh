@@ -1,10 +1,10 @@
 #!/bin/sh
 # Prints the version of this tree. Later commits have higher versions, whether or not the clone has tags:
-#   v0.6.0-20270104180000.2660.gabc1234   a commit before the release 0.6.0
-#   v0.6.0                                the commit with that tag
-#   v0.6.0+20270301090000.2801.gdef5678   a later commit in which nobody has raised "next" yet
+#   v0.7.0-20270104180000.2660.gabc1234   a commit before the release 0.7.0
+#   v0.7.0                                the commit with that tag
+#   v0.7.0+20270301090000.2801.gdef5678   a later commit in which nobody has raised "next" yet
 # The time comes before the number of commits, because a shallow clone counts only the commits that it has.
-next=v0.6.0
+next=v0.7.0
 
 # A copy of the source may be inside another project's repository, whose history says nothing about it.
 cd "$(dirname "$0")/.." || exit
