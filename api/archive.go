@@ -161,6 +161,6 @@ func (p *Point) Refusal(app AppName, r, into ResourceName) error {
 		to = " --to " + string(into)
 	}
 	return Errorf(CodeConflict,
-		"%s was not restored: %s; to do without the rest: slipway resources restore %[1]s --at %[3]q%[4]s -a %[5]s", r,
+		"%s was not restored: %s; to do without the rest: slipway backups restore %[1]s --at %[3]q%[4]s -a %[5]s", r,
 		p.Short, FormatMoment(p.At), to, app)
 }

@@ -48,9 +48,9 @@ func (k ChannelKey) Object() string {
 	return k.Name
 }
 
-// Command returns the command line of slipway alerts that does something with the channel.
+// Command returns the command line of slipway rack alerts that does something with the channel.
 func (k ChannelKey) Command(verb string) string {
-	line := "slipway alerts " + verb + " " + k.Name
+	line := "slipway rack alerts " + verb + " " + k.Name
 	if k.App != "" {
 		line += " -a " + string(k.App)
 	}

@@ -110,9 +110,9 @@ func (d PlannedData) SameData(other PlannedData) bool {
 	return d.Home == other.Home && d.Directory == other.Directory && d.Managed == other.Managed
 }
 
-// RollbackCommand returns the command line that rolls an app back to a release, with a CLI of any version.
+// RollbackCommand returns the command line that rolls an app back to a release.
 func RollbackCommand(app AppName, to ReleaseID) string {
-	return fmt.Sprintf("slipway releases rollback %s -a %s", to, app)
+	return fmt.Sprintf("slipway rollback %s -a %s", to, app)
 }
 
 // Detached returns the data that goes out of use. p may be nil.

@@ -62,7 +62,7 @@ func (m PlannedMigration) String() string {
 	var commands []string
 	for _, name := range m.Restorable {
 		commands = append(commands,
-			fmt.Sprintf("slipway resources restore %s --before-release v%d -a %s", name, m.Release, m.App))
+			fmt.Sprintf("slipway backups restore %s --before-release v%d -a %s", name, m.Release, m.App))
 	}
 	if len(commands) == 0 {
 		return text

@@ -158,7 +158,7 @@ func (p *Proposal) Unfinished() error {
 			closed = []string{"the rack is about to make its change"}
 		}
 		return Errorf(CodeConflict,
-			"app %s is not changed yet, proposal %s waits: %s; it acts when its gates open, see: slipway proposals info %[2]s -a %[1]s",
+			"app %s is not changed yet, proposal %s waits: %s; it acts when its gates open, see: slipway pipeline proposals info %[2]s -a %[1]s",
 			p.App, p.ID, strings.Join(closed, "; "))
 	}
 	return Errorf(CodeConflict, "proposal %s has ended as %s, and has not changed app %s: %s", p.ID, p.Status, p.App, p.Cause)

@@ -160,7 +160,7 @@ func (s *ServiceSpec) VolumeAt(at string) (found Volume, inside string, ok bool)
 
 // RescueCommand returns the command that moves the strays of a process into the volumes of its service.
 func RescueCommand(app AppName, service ServiceName, id ProcessID) string {
-	return fmt.Sprintf("slipway volumes restore %s %s -a %s", service, id, app)
+	return fmt.Sprintf("slipway backups restore %s %s -a %s", service, id, app)
 }
 
 // PortAdvice says what is wrong with the port of a service, and what to change; "" if nothing is. s may be nil.

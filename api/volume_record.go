@@ -173,7 +173,7 @@ func (r *VolumeRecord) firstOlder(fits func(*Generation) bool) *Generation {
 // RevertCommand returns the command that goes back to a generation of a volume, which has a name or an ID. It names the
 // generation, so it means the same after the data have moved or were replaced again.
 func RevertCommand(app AppName, volume string, generation int32) string {
-	return fmt.Sprintf("slipway volumes revert %s --generation %d -a %s", volume, generation, app)
+	return fmt.Sprintf("slipway backups undo %s --generation %d -a %s", volume, generation, app)
 }
 
 // Undo returns the end of a message, with the command that goes back to what was Replaced; "" if there is none.

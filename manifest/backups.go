@@ -69,7 +69,7 @@ func specsWithData(m *Manifest) (all []*api.ServiceSpec) {
 }
 
 func (l *loader) warnNotRestored(at *tree.Node, database *api.ServiceSpec) {
-	hint := "if its node is lost, restore it with: slipway resources restore"
+	hint := "if its node is lost, restore it with: slipway backups restore " + string(database.Name.Resource())
 	if engines.Of(database.Resource).Standbys.Can() {
 		hint = "to survive the loss of its node, give it the option durable: true"
 	}

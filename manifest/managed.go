@@ -62,7 +62,7 @@ func (l *loader) atAWS(r *Resource, k managed.Kind) {
 func notesAtAWS(r *Resource, k managed.Kind, options map[string]string) (notes []string) {
 	if k.Service == managed.Cache && r.Type == k.Plain && r.node.Get("provider") == nil {
 		notes = append(notes, "it runs at ElastiCache, which keeps data only in memory, and the rack does not back it up; "+
-			"see: slipway risks")
+			"see: slipway rack risks")
 	}
 	return append(notes, k.VersionNotes(options)...)
 }

@@ -63,7 +63,7 @@ func (m *Manifest) Unused() []string { return slices.Clone(m.unused) }
 // Effect describes the effect of an attribute in NotActing, to follow its path in a sentence.
 func (m *Manifest) Effect(path string) string {
 	if p := m.platforms[path]; p == needsAccount {
-		return "has no effect without an account at AWS, see: slipway aws"
+		return "has no effect without an account at AWS, see: slipway rack aws"
 	} else if p != "" {
 		return "is for " + p + " only, and has no effect on a rack"
 	}
@@ -97,7 +97,7 @@ func (m *Manifest) Unlinked() (notes []string) {
 				note := fmt.Sprintf("service %s uses resource %s, which the rack does not run, and has no URL for it; "+
 					"run: slipway env set %s_URL=...", s.Spec.Name, link.Resource, envPrefix(string(link.Resource)))
 				if m.platforms["resources."+string(link.Resource)] == needsAccount {
-					note += ", or let an admin give the rack an account at AWS: slipway aws set"
+					note += ", or let an admin give the rack an account at AWS: slipway rack aws set"
 				}
 				notes = append(notes, note)
 			}

@@ -77,7 +77,7 @@ func UpgradedImage(spec *api.ServiceSpec, version, image string) (string, error)
 	case slices.Compare(to.version[:n], from.version[:n]) < 0:
 		return "", api.Errorf(api.CodeConflict,
 			"resource %s runs version %s, and %s is older; to undo an upgrade of the last day, find its generation "+
-				"with slipway volumes, and type: slipway volumes revert %[1]s --generation NUMBER", name, from, to)
+				"with slipway volumes, and type: slipway backups undo %[1]s --generation NUMBER", name, from, to)
 	}
 	return image, nil
 }

@@ -24,7 +24,7 @@ func (s *search) advice(r *reasons) string {
 	case s.q.overlaps:
 		return "the timer's previous run has not ended: stop that run, or set concurrency: replace"
 	case s.q.process != nil && s.q.state.Overcommits() && !s.countsByUse():
-		return "its pool can add a node; see: slipway pools"
+		return "its pool can add a node; see: slipway rack pools"
 	case lacks("memory") && unwritten && s.guesses:
 		return "there may be room once the newest copies are measured; if not, stop a service or add a node"
 	case lacks("memory") && unwritten:

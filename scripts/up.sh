@@ -17,7 +17,7 @@ trap 'exit 130' INT TERM HUP
 step() { echo "[$1/5] $2"; }
 alive() { kill -0 "$1" 2>/dev/null; }
 rack_runs() { [ -e "$dir/lock" ] && ! flock -n 9 9<"$dir/lock"; }
-url() { slipway -r dev services -a hello --json 2>/dev/null | jq -r '.[0].url // empty' 2>/dev/null || true; }
+url() { slipway -r dev ps services -a hello --json 2>/dev/null | jq -r '.[0].url // empty' 2>/dev/null || true; }
 
 fail() {
 	printf '%s\n' "" "$@" >&2

@@ -306,7 +306,7 @@ func TestLoginsFollowTheProvider(t *testing.T) {
 	if who, err := racks["stays"].Caller(ctx); err != nil || time.Until(who.Expires) <= state.ClaimsLife {
 		t.Errorf("the renewal has not extended %+v: %v", who, err)
 	}
-	r.signIn(people["removed"], 403, "slipway logins admit removed@example.com")
+	r.signIn(people["removed"], 403, "slipway rack logins admit removed@example.com")
 	r.must(r.admin.AdmitPerson(ctx, "removed@example.com"))
 	r.signIn(people["removed"], 303, "")
 	r.refused("the old login of somebody who is back", second(racks["removed"].Caller(ctx)), "not known")

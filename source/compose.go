@@ -141,7 +141,7 @@ func (m ManifestFile) composeNotes(all bool) (notes []string) {
 		}
 	}
 	if !all && len(notes) > 0 {
-		notes = []string{fmt.Sprintf("%s: to read %s about what became of it, run: slipway validate", m.Name,
+		notes = []string{fmt.Sprintf("%s: to read %s about what became of it, run: slipway apps validate", m.Name,
 			count(len(notes), "note"))}
 	}
 	for _, warning := range m.Compose.Warnings {

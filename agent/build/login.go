@@ -78,5 +78,5 @@ func explainLogin(l api.RegistryLogin, err error) error {
 
 // giveLogin says what to do about a registry that requires a login.
 func giveLogin(server string) string {
-	return fmt.Sprintf("give the rack a login that may pull it: slipway registries add %s USER", server)
+	return fmt.Sprintf("give the rack a login that may pull it: slipway rack registries add %s USER", server)
 }

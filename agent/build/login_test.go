@@ -54,7 +54,7 @@ func TestMirrorLogsIn(t *testing.T) {
 	}{
 		{"right", "r.example.com:5000/team/app:1", right, ""},
 		{"Docker Hub", "team/app:1", hub, ""},
-		{"wrong", "r.example.com:5000/team/app:1", wrong, "registry r.example.com:5000 refuses it to user ann, whose password may be wrong; give the rack a login that may pull it: slipway registries add r.example.com:5000 USER"},
+		{"wrong", "r.example.com:5000/team/app:1", wrong, "registry r.example.com:5000 refuses it to user ann, whose password may be wrong; give the rack a login that may pull it: slipway rack registries add r.example.com:5000 USER"},
 		{"of another", "r.example.com:5000/team/app:1", elsewhere, "does not exist, or needs a login"},
 	} {
 		for _, challenge := range []string{`Basic realm="r"`, `Bearer realm="https://r.example.com:5000/token",service="r"`} {

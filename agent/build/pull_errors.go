@@ -109,7 +109,7 @@ func (e *registryError) explain(what string) *api.Error {
 			what, e, giveLogin(e.server))
 	case http.StatusTooManyRequests:
 		return api.Errorf(api.CodeUnavailable, "%s: the rate limit of %s is reached (429): %w; try again later, set "+
-			"registry_mirrors in the rack file, or log in: slipway registries add %s USER", what, e.server, e, e.server)
+			"registry_mirrors in the rack file, or log in: slipway rack registries add %s USER", what, e.server, e, e.server)
 	case 0:
 		return api.Errorf(api.CodeUnavailable, "%s: %s cannot be reached: %w; check the image's name and the node's "+
 			"network, and try again", what, e.server, e)

@@ -20,7 +20,7 @@ import (
 // the server has listed it as public, and never because a foreign manifest or a user names its digest.
 
 // errNotInRack means that a name that begins with api.RackHost has no image.
-var errNotInRack = errors.New("was not found in the rack's registry; list its images with: slipway images")
+var errNotInRack = errors.New("was not found in the rack's registry; list its images with: slipway rack images")
 
 var manifestTypes = strings.Join([]string{string(types.OCIManifestSchema1), string(types.OCIImageIndex),
 	string(types.DockerManifestSchema2), string(types.DockerManifestList)}, ",")

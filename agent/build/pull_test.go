@@ -212,7 +212,7 @@ func TestPullsInAnOutage(t *testing.T) {
 	ref := x.Push(t, "team/app:1", old)
 	x.gets("shop", "image", ref, old)
 	x.Push(t, "team/app:1", someImage())
-	for status, advice := range map[int]string{429: "slipway registries add " + x.Addr, 503: "try again later"} {
+	for status, advice := range map[int]string{429: "slipway rack registries add " + x.Addr, 503: "try again later"} {
 		x.Status.Store(int64(status))
 		answer := "the registry says " + http.StatusText(status)
 		for _, use := range []string{"FROM", "database"} {
@@ -227,7 +227,7 @@ func TestPullsInAnOutage(t *testing.T) {
 	x.fails("shop", "database", ref, api.CodeUnavailable, "the registry says")
 	for _, refusal := range []int64{401, 404} {
 		x.Status.Store(refusal)
-		x.fails("shop", "FROM", ref, api.CodeInvalid, "the registry says", "slipway registries add")
+		x.fails("shop", "FROM", ref, api.CodeInvalid, "the registry says", "slipway rack registries add")
 	}
 	x.Status.Store(0)
 	x.fails("shop", "FROM", x.Push(t, "team/app:1", indexOf(old, "s390x")), api.CodeInvalid, "not published for linux/")

@@ -100,7 +100,7 @@ func (f *proxyRequest) serve(host string) {
 		f.refuse(http.StatusForbidden, "your address is not allowed here")
 		return
 	case !f.mayCall(f.route):
-		f.refuse(http.StatusForbidden, "your app may not call this service; see: slipway network")
+		f.refuse(http.StatusForbidden, "your app may not call this service; see: slipway apps network")
 		return
 	case f.web != nil && !f.admit(host):
 		return

@@ -14,7 +14,7 @@ func (c *Client) Import(ctx context.Context, app api.AppName, name api.ResourceN
 	op, err := c.BeginImport(ctx, app, name, api.ImportOptions{}, from)
 	if err == nil && !op.Status.Ended() {
 		if op, err = c.WaitOperation(ctx, op, Wait{}, nil); err != nil {
-			err = fmt.Errorf("the result of the import is not known: %w; see: slipway operations watch %s", err, op.ID)
+			err = fmt.Errorf("the result of the import is not known: %w; see: slipway apps operations watch %s", err, op.ID)
 		}
 	}
 	if err != nil {
@@ -84,7 +84,7 @@ func (c *Client) uploadDump(
 	case code != api.CodeUnavailable && code != api.CodeNotLeader:
 		return op, err
 	case options.Replace:
-		return op, fmt.Errorf("%w; to see whether the import has started, run: slipway operations --all -a %s", err, app)
+		return op, fmt.Errorf("%w; to see whether the import has started, run: slipway apps operations --all -a %s", err, app)
 	}
 	return op, fmt.Errorf("%w; the result of the import is not known, so check the data before you try again", err)
 }

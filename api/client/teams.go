@@ -25,7 +25,7 @@ func (c *Client) Team(ctx context.Context, name api.TeamName) (api.TeamInfo, err
 		}
 		known = append(known, string(t.Name))
 	}
-	return api.TeamInfo{}, api.NotFoundSee("team", string(name), known, "slipway teams")
+	return api.TeamInfo{}, api.NotFoundSee("team", string(name), known, "slipway rack teams")
 }
 
 // CreateTeam creates a team.

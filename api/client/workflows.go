@@ -53,7 +53,7 @@ func (c *Client) FindWorkflow(ctx context.Context, id string) (Workflow, error) 
 			return w, nil
 		}
 	}
-	return Workflow{}, api.NotFoundSee("workflow", id, known, "slipway workflows")
+	return Workflow{}, api.NotFoundSee("workflow", id, known, "slipway pipeline workflows")
 }
 
 // RunWorkflow starts a workflow, and returns the ID of its proposal or of its build. Only a git connection takes a

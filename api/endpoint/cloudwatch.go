@@ -72,7 +72,7 @@ func ofCloudWatch(t api.DrainTarget, u *url.URL) (Endpoint, error) {
 		return e, api.Errorf(api.CodeInvalid, "a log drain to CloudWatch needs keys: add &access-key=AK to the URL, and "+
 			"--header %s < secret; for the role of the nodes, add &access-key=role", SecretKey)
 	case t.Guarded || t.Template != "":
-		return e, api.Errorf(api.CodeInvalid, "only `slipway drains add` can send logs to CloudWatch")
+		return e, api.Errorf(api.CodeInvalid, "only `slipway rack drains add` can send logs to CloudWatch")
 	}
 	return e, nil
 }

@@ -16,7 +16,7 @@ const (
 	Command = "command"
 	// Webhook is an HTTPS address of the operator.
 	Webhook = "webhook"
-	// AWS is an Auto Scaling group in the account that `slipway aws set` names.
+	// AWS is an Auto Scaling group in the account that `slipway rack aws set` names.
 	AWS = "aws"
 )
 
@@ -25,7 +25,7 @@ var groupRule = pattern.New(`^[ -9;-~]+$`)
 
 const groupMax = 255 // not in the expression: regexp would unroll it at each start of a program
 
-// The limits of a Growth, and the values that `slipway pools set` begins with.
+// The limits of a Growth, and the values that `slipway rack pools set` begins with.
 const (
 	NodesMax    = 1000
 	HeadroomMax = 400 // percent

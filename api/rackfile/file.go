@@ -76,7 +76,7 @@ type Queue struct {
 	Priority int          `json:"priority,omitempty"`
 }
 
-// Team has the quota of a team, with the names of the flags of `slipway teams set`.
+// Team has the quota of a team, with the names of the flags of `slipway rack teams set`.
 type Team struct {
 	CPU        *api.MilliCPU  `json:"cpu,omitempty"`
 	Memory     *Size          `json:"memory,omitempty"`

@@ -63,7 +63,7 @@ func adminTokenCommand() *cobra.Command {
 			fmt.Fprintf(cmd.ErrOrStderr(), `This is the secret of the admin token %s. It is shown only once, and expires on %s.
 Log in with it, and create a token that lasts:
   slipway login %s --ca %s
-  slipway tokens create NAME --role admin
+  slipway rack tokens create NAME --role admin
 `, token.Name, token.Expires.UTC().Format("2006-01-02 15:04:05 MST"), addr, filepath.Join(dir, server.TrustFile))
 			return nil
 		},

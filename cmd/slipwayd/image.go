@@ -40,7 +40,7 @@ func imageCommand() *cobra.Command {
 			for _, name := range names {
 				if !slices.Contains(known, name) {
 					return api.Errorf(api.CodeInvalid,
-						"image %q is not one of %s; any other comes from a file or from Docker: slipway images push %s", name,
+						"image %q is not one of %s; any other comes from a file or from Docker: slipway rack images push %s", name,
 						strings.Join(known, ", "), name)
 				}
 			}
@@ -144,7 +144,7 @@ func pusher(cmd *cobra.Command, p paths) (func(name string, img v1.Image) error,
 		if err := crane.Save(img, name, file); err != nil {
 			return fmt.Errorf("save image %s: %w", name, err)
 		}
-		said, err := runProgram(ctx, "", "slipway", "images", "push", file, "--name", name)
+		said, err := runProgram(ctx, "", "slipway", "rack", "images", "push", file, "--name", name)
 		fmt.Fprint(out, said)
 		return err
 	}, nil

@@ -12,7 +12,7 @@ import (
 func TestImagePushWithoutARack(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "rack")
-	for name, want := range map[string]string{"postgres": "no rack runs in", "node:24": "slipway images push node:24"} {
+	for name, want := range map[string]string{"postgres": "no rack runs in", "node:24": "slipway rack images push node:24"} {
 		c := imageCommand()
 		c.SilenceErrors, c.SilenceUsage = true, true
 		c.SetArgs([]string{"push", "--dir", dir, name})

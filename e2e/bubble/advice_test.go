@@ -184,7 +184,7 @@ func TestAdviceAboutResourcesAtAWS(t *testing.T) {
 		time.Sleep(time.Minute) // virtual: its processes end
 		r.deny("rds:Delete")
 		r.mentions("the deletion", r.DeleteResource(r.ctx, "shop", api.ResourceName(id)), "is not deleted yet, and the rack goes on asking")
-		r.types(r.trouble("aws/"+id, "refused").Next[0], id, "AccessDenied", "slipway aws policy")
+		r.types(r.trouble("aws/"+id, "refused").Next[0], id, "AccessDenied", "slipway rack aws policy")
 		r.cloud.SetFault(nil)
 		r.fine()
 	})

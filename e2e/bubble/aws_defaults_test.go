@@ -18,7 +18,7 @@ func (r *rack) idAtAWS(name api.ResourceName) string {
 	return info.AWS
 }
 
-// lossAtAWS returns what slipway risks says about the data of a resource of the app shop.
+// lossAtAWS returns what slipway rack risks says about the data of a resource of the app shop.
 func (r *rack) lossAtAWS(name string) string {
 	r.t.Helper()
 	all, err := r.Risks(r.ctx)

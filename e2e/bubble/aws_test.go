@@ -147,7 +147,7 @@ func TestAWSGivesMachines(t *testing.T) {
 				t.Errorf("the pool answers %v, want %q", err, want)
 			}
 		}
-		set("the rack has no account at AWS; set it: slipway aws set")
+		set("the rack has no account at AWS; set it: slipway rack aws set")
 		r.must(r.SetAWS(r.ctx, account, awsfake.SecretKey))
 		set("AWS has no Auto Scaling group slipway-web in eu-west-1")
 		group := awsfake.Group{Name: "slipway-web", Min: 2, Max: 3, Desired: 2, Weight: "2", Zones: []string{"eu-west-1a", "eu-west-1b"}}

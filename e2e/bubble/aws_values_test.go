@@ -23,7 +23,7 @@ func TestAWSHasTheValue(t *testing.T) {
 		const text = "@ssm:/slipway/shop/password"
 		env := client.EnvChange{Set: map[string]string{"PASSWORD": text}}
 		succeeded(r, r.deploy("shop", strings.Replace(manifest(1, ""), "  web:\n", "  web:\n    environment: [PASSWORD=none]\n", 1)))
-		if _, err := r.SetEnv(r.ctx, "shop", env); err == nil || err.Error() != "PASSWORD: the rack has no account at AWS to read "+text+" from; set one with: slipway aws set --region REGION" {
+		if _, err := r.SetEnv(r.ctx, "shop", env); err == nil || err.Error() != "PASSWORD: the rack has no account at AWS to read "+text+" from; set one with: slipway rack aws set --region REGION" {
 			t.Errorf("without an account: %v", err)
 		}
 		at := account

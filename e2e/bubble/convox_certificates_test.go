@@ -44,7 +44,7 @@ const importedCertificate = `{"id":"imported:www.example.com","domain":"www.exam
 // certificateDay has no authority, so the rack requests nothing.
 func certificateDay(t *testing.T) []ask {
 	form := certificateForm(t, "www.example.com")
-	waits := `{"id":"other.example.com","domain":"other.example.com","domains":\["other.example.com"\],"expiration":"0001-01-01T00:00:00Z","status":"the rack has no ACME CA to request it from; set one: slipway certs authority set"}`
+	waits := `{"id":"other.example.com","domain":"other.example.com","domains":\["other.example.com"\],"expiration":"0001-01-01T00:00:00Z","status":"the rack has no ACME CA to request it from; set one: slipway rack certs authority set"}`
 	const generate, renew = "POST /certificates/generate", "POST /certificates/{id}/renew"
 	return []ask{
 		{row: "POST /certificates", form: form, want: "^" + importedCertificate + "\n$"},
@@ -74,7 +74,7 @@ func certificateDay(t *testing.T) []ask {
 		{row: setSolvers, body: `{"solvers":`, status: 400, want: "no JSON as in the answer of GET"},
 		{row: setSolvers, body: `{"solvers":[{"id":1,"dns-zones":["example.com"]}]}`, status: 400, want: "solver 1 has neither route53 nor cloudflare"},
 		{row: setSolvers, body: `{"solvers":[{"id":2000,"route53":{"role":"r"}}]}`, status: 400, want: "solver ID 2000 is not within 1 to 1000"},
-		{row: setSolvers, body: solversOf(aws), status: 400, want: "needs the variable AWS_ACCESS_KEY_ID.*slipway certs dns set route53"},
+		{row: setSolvers, body: solversOf(aws), status: 400, want: "needs the variable AWS_ACCESS_KEY_ID.*slipway rack certs dns set route53"},
 		{row: setSolvers, body: solversOf(cloudflare), want: "^ok\n$"},
 	}
 }
@@ -115,7 +115,7 @@ func certificateVerbs(t *testing.T) []verb {
 		}},
 		{"letsencrypt dns route53 add --id 2 --dns-zones example.org --role arn:aws:iam::1:role/dns", []ask{
 			{only: v3, row: getSolvers, want: `"dns-zones":\["example.com"\]`},
-			{only: v3, row: setSolvers, body: solversOf(cloudflareUnknown, aws), status: 400, want: "AWS_ACCESS_KEY_ID.*slipway certs dns set route53"},
+			{only: v3, row: setSolvers, body: solversOf(cloudflareUnknown, aws), status: 400, want: "AWS_ACCESS_KEY_ID.*slipway rack certs dns set route53"},
 		}},
 		{"letsencrypt dns cloudflare delete --id 1", []ask{
 			{only: v3, row: getSolvers, want: "cloudflare-1"}, {only: v3, row: setSolvers, body: solversOf(), want: "^ok\n$"},

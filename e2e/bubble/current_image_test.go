@@ -243,7 +243,7 @@ func deployingEntrances() []imageEntrance {
 			ours := api.Catalogue{Name: "ours", URL: "https://git.test/ours", Commit: strings.Repeat("a", 40)}
 			x.must(nil, x.PutCatalogue(x.ctx, ours))
 		}, enter: func(x *pullingRack, n int) {
-			x.attempt(fmt.Sprint("slipway templates install ours/wiki -y -a wiki", n))
+			x.attempt(fmt.Sprint("slipway apps templates install ours/wiki -y -a wiki", n))
 		}},
 		{name: "HTTP", calls: "Deploy", prepare: deploysTheImage, enter: func(x *pullingRack, _ int) { x.upload(taggedApp) },
 			told: func(x *pullingRack) string {

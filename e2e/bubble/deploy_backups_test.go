@@ -52,7 +52,7 @@ func TestAdviceAboutDataThatAFailedReleaseHasMigrated(t *testing.T) {
 		succeeded(r, r.deploy("shop", migrating(1, false, keep)))
 		r.write(r.volume(), "a", "precious")
 		d := r.deploy("shop", migrating(2, true, keep))
-		restore := fmt.Sprintf("slipway volumes restore web %s -a shop", r.backupBefore(d.ID).ID)
+		restore := fmt.Sprintf("slipway backups restore web %s -a shop", r.backupBefore(d.ID).ID)
 		if took := d.Ended.Sub(d.Created); d.Status != api.DeployFailed || !d.Stranded || took > time.Minute {
 			t.Fatalf("after %s: %+v", took, d)
 		}

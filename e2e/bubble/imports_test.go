@@ -134,7 +134,7 @@ func TestNothingBuildsOnRestoredDataBeforeTheyServe(t *testing.T) {
 		restore, err := s.restore(true, false)
 		s.must(nil, err)
 		s.await("the switch", time.Minute, func() bool { return s.data("shop", true).Restore.Status == api.RestoreDone })
-		s.fails(api.CodeConflict, "slipway operations watch "+string(restore.ID))(nil, s.Import(s.ctx, "shop", "usual", strings.NewReader("row"+dumpEnd)))
+		s.fails(api.CodeConflict, "slipway apps operations watch "+string(restore.ID))(nil, s.Import(s.ctx, "shop", "usual", strings.NewReader("row"+dumpEnd)))
 		s.fails(api.CodeConflict, "usual")(nil, s.begin(api.OpUpgrade, true))
 		s.awaitDone(restore, nil)
 		s.must(nil, s.Import(s.ctx, "shop", "usual", strings.NewReader("row"+dumpEnd)))

@@ -42,7 +42,7 @@ func (r *rack) uses(place, when string) {
 func TestADatabaseMoves(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		succeeded(r, r.deploy("shop", stored("postgres")))
-		if _, err := r.PlanMove(r.ctx, "shop", "database", managed.ToAWS); err == nil || !strings.Contains(err.Error(), "slipway aws set") {
+		if _, err := r.PlanMove(r.ctx, "shop", "database", managed.ToAWS); err == nil || !strings.Contains(err.Error(), "slipway rack aws set") {
 			t.Errorf("without an account: %v", err)
 		}
 		r.must(r.SetAWS(r.ctx, account, awsfake.SecretKey))

@@ -198,7 +198,7 @@ func TestWhoWaitsSaysForWhat(t *testing.T) {
 		}
 		time.Sleep(2 * time.Minute) // virtual time
 		if out, err := s.tries("slipway status"); err == nil || !strings.Contains(out, says) ||
-			!strings.Contains(out, "slipway operations cancel "+string(op.ID)) {
+			!strings.Contains(out, "slipway apps operations cancel "+string(op.ID)) {
 			t.Errorf("status: %v", err)
 		}
 		s.types("slipway operations cancel "+string(op.ID)+" -a shop", "its data stays on node")
@@ -234,7 +234,7 @@ func TestAMoveIsRefusedDuringARestore(t *testing.T) {
 		s.open("refused", false, api.OpRestore)
 		oneOff := s.hold("shop") // the restore lasts as long as it does
 		s.must(s.restore(false, false))
-		watch := "slipway operations watch " + string(s.waiting(api.OpRestore).ID)
+		watch := "slipway apps operations watch " + string(s.waiting(api.OpRestore).ID)
 		_, err := s.MoveVolume(s.ctx, "shop", s.data("shop", false).ID, "")
 		if api.ReasonOf(err) != api.ReasonBusy || !strings.Contains(err.Error(), watch) {
 			s.t.Fatalf("a move during the restore: %v", err)

@@ -76,7 +76,7 @@ func TestALinkWithoutAURLRefusesTheDeployment(t *testing.T) {
 		r.must(r.CreateApp(r.ctx, "shop"))
 		build := client.Build{Manifest: atAWS("jobs: {type: sqs}"), ManifestFile: "slipway.yml",
 			Options: api.BuildOptions{Promote: true}}
-		for _, way := range []string{"slipway env set JOBS_URL=", "slipway aws set", "remove it from the service"} {
+		for _, way := range []string{"slipway env set JOBS_URL=", "slipway rack aws set", "remove it from the service"} {
 			r.fails(api.CodeConflict, way)(r.CreateBuild(r.ctx, "shop", build))
 		}
 		r.types("slipway env set JOBS_URL=https://queue.example/jobs -a shop")

@@ -102,7 +102,7 @@ func TestALostVolumeComesBackFromTheNight(t *testing.T) {
 		}
 		r.write(first, "later", "lost")
 		home.powerOff()
-		r.advises("slipway nodes remove " + home.name + "; then: slipway volumes restore web -a shop")
+		r.advises("slipway nodes remove " + home.name + "; then: slipway backups restore web -a shop")
 		r.must(nil, r.RemoveNode(r.ctx, home.name))
 		v, err := r.restoreVolume("shop", client.VolumeRestore{Volume: first.ID})
 		if err != nil || !v.Ready || v.Current.NodeName == home.name {

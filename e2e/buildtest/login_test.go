@@ -32,10 +32,10 @@ func TestBaseOfAPrivateRegistry(t *testing.T) {
 		logins []api.RegistryLogin
 		want   string
 	}{
-		{"none", nil, "slipway registries add " + addr + " USER"},
-		{"wrong", []api.RegistryLogin{wrong}, "slipway registries add " + addr + " USER"},
+		{"none", nil, "slipway rack registries add " + addr + " USER"},
+		{"wrong", []api.RegistryLogin{wrong}, "slipway rack registries add " + addr + " USER"},
 		{"right", []api.RegistryLogin{right}, ""},
-		{"none again", nil, "slipway registries add " + addr + " USER"},
+		{"none again", nil, "slipway rack registries add " + addr + " USER"},
 	} {
 		j, out := job(source{"Dockerfile": "FROM " + addr + "/team/base:1\nRUN env\n"})
 		j.Build.Registries = tt.logins

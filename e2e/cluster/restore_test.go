@@ -167,7 +167,7 @@ func TestADatabaseComesBackAfterItsNodeIsLost(t *testing.T) {
 	lost := r.volume("database").Current
 	r.check(r.nodeNamed(lost.NodeName).PowerOff())
 	began := time.Now()
-	typed := r.follow("slipway resources restore database -a ledger")
+	typed := r.follow("slipway backups restore database -a ledger")
 	if len(typed) < 2 || typed[0] != "slipway nodes remove "+string(lost.Node) {
 		t.Errorf("the commands were %q", typed)
 	}

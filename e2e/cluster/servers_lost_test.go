@@ -66,7 +66,7 @@ func TestAdviceForTheOnlyServer(t *testing.T) {
 		r.trouble("node/"+string(first), "away")
 	}
 	loseAll(func() { r.cp(filepath.Join(saved, "registry"), filepath.Join(saved, "sources"), server.Data) })
-	r.follow("slipway resources restore cache -a store")
+	r.follow("slipway backups restore cache -a store")
 	r.mentions(r.In("GET seen\n").Must("resources", "console", "cache", "-a", "store"), "4242")
 	r.complete("shop", 1)
 

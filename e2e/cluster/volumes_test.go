@@ -144,7 +144,7 @@ func TestVolumesLeaveTheirNode(t *testing.T) {
 	r.writes()
 
 	r.check(second.PowerOff())
-	advice := "slipway volumes restore notes -a " + ledgerApp
+	advice := "slipway backups restore notes -a " + ledgerApp
 	r.Await("the advice for the lost volume", time.Minute, func() (string, bool) {
 		out, _ := r.Slipway("status", "-a", ledgerApp)
 		return out, strings.Contains(out, advice)

@@ -107,7 +107,7 @@ func behindNginx(t *testing.T, nodePrograms string) {
 		}
 	}
 	if out := r.Must("certs"); !strings.Contains(out, stranger+" leads to "+proxy) {
-		t.Errorf("slipway certs does not say why %s waits:\n%s", stranger, out)
+		t.Errorf("slipway rack certs does not say why %s waits:\n%s", stranger, out)
 	}
 }
 

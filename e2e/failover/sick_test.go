@@ -123,7 +123,7 @@ func TestMariaDBAfterTheLossOfItsNode(t *testing.T) {
 	v, err := r.record()
 	r.check(err)
 	r.check(r.node(v.Current.NodeName).PowerOff())
-	t.Log(r.says("status", "slipway nodes remove", "resources restore database", "the archive has all commits"))
+	t.Log(r.says("status", "slipway nodes remove", "backups restore database", "the archive has all commits"))
 	r.Must("nodes", "remove", string(v.Current.Node), "--yes")
 	r.Must("resources", "restore", "database", "--yes", "-a", app)
 	if got := sql("SELECT n FROM later"); got != "7" {

@@ -119,7 +119,7 @@ func deployBare(r *rig.Test, name string) {
 
 // line matches what an app needs or answers: "ENV NAME=VALUE", or "GET PATH TEXT", where the text can be a status.
 // "SET NAME=VALUE" between two requests deploys a new release, so that only what is in volumes and databases stays.
-// "VISIT PATH TEXT" is a page that is broken on purpose, and what slipway visit says of it.
+// "VISIT PATH TEXT" is a page that is broken on purpose, and what slipway apps visit says of it.
 // "DEPLOY N" deploys again with the files below N/ in the archive; with a text after it, that must fail and say so.
 // "ENV NAME FILE" takes the value from a file.
 var line = regexp.MustCompile(`(?m)^(DEPLOY|ENV|GET|SET|VISIT) (\S+) ?(.*)$`)

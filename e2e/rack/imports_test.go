@@ -108,7 +108,7 @@ func importsOutsideTheLog(w *writers) {
 	awaitBaseBackup()
 	w.mustDeployText(w.app, strings.Replace(w.text(w.old), "cpu: 20,", "cpu: 20, history: 0,", 1))
 	w.refuses("does not receive the later commits", "resources", "restore", "database", "--latest", "--yes")
-	w.undo(w.failsToImport(halfway, "slipway resources restore database -a "+w.app+" K"))
+	w.undo(w.failsToImport(halfway, "slipway backups restore database -a "+w.app+" K"))
 	w.hasAnswer("SELECT count(*) FROM customers", "3")
 }
 

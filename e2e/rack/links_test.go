@@ -70,7 +70,7 @@ func TestLinksOfAnOlderReleaseSurviveRenames(t *testing.T) {
 	r.Must("apps", "rename", "crm", "sales")
 	r.awaitInWeb("sales", query, "answer from resource-main.owner")
 	status, _ := r.Slipway("status", "-a", "sales")
-	contains(t, "the status", status, "slipway volumes restore web "+before[1]+" -a sales")
+	contains(t, "the status", status, "slipway backups restore web "+before[1]+" -a sales")
 	r.mustDeployText("sales", user+"    volumes: [uploads:/app/uploads]\n")
 	r.Must("volumes", "restore", "web", before[1], "--yes", "-a", "sales")
 	r.awaitInWeb("sales", "cat /app/uploads/a.png", "picture")

@@ -118,7 +118,7 @@ func onlyDeploymentsFollowTags(t *testing.T, r *rack, registry *upstream.Registr
 	r.answers("site", "/", "old code")
 
 	registry.Status.Store(http.StatusTooManyRequests)
-	if out, code := r.Slipway(deploy...); code == 0 || !strings.Contains(out, "slipway registries add") {
+	if out, code := r.Slipway(deploy...); code == 0 || !strings.Contains(out, "slipway rack registries add") {
 		t.Errorf("exit code %d while the registry answers 429:\n%s", code, out)
 	}
 	registry.Status.Store(0)

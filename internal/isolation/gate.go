@@ -172,7 +172,7 @@ func (g *Gate) CheckService(from api.AppName, to api.ServiceKey) error {
 	}
 	t := g.table()
 	if t.err == nil && t.Policy.Refuses(from, to) != None {
-		return fmt.Errorf("app %s may not call %s; see: slipway network -a %s", from, to, from)
+		return fmt.Errorf("app %s may not call %s; see: slipway apps network -a %s", from, to, from)
 	}
 	return t.err
 }
@@ -189,7 +189,7 @@ func (g *Gate) CheckAddress(from api.AppName, to netip.Addr) error {
 	key, known := t.owners[to]
 	if t.ForProcesses(to) && (!known || t.Policy.Refuses(from, key) != None) ||
 		t.nodes[to] && t.Policy.Apps[from].Confined {
-		return fmt.Errorf("app %s may not call %s; see: slipway network -a %s", from, to, from)
+		return fmt.Errorf("app %s may not call %s; see: slipway apps network -a %s", from, to, from)
 	}
 	return nil
 }

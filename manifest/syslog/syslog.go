@@ -21,7 +21,7 @@ func Target(given string, options map[string]string) (*api.DrainTarget, error) {
 	}
 	e, err := endpoint.Of(*t)
 	if err == nil && e.Format != endpoint.Syslog {
-		err = errors.New("its url must begin with tcp, udp, tls or tcp+tls; for other services, use: slipway drains add")
+		err = errors.New("its url must begin with tcp, udp, tls or tcp+tls; for other services, use: slipway rack drains add")
 	}
 	return t, err
 }

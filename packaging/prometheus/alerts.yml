@@ -67,7 +67,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the nodes are down."
-          runbook: When so many fail at once, it is usually a network or a zone. Look first at what they have in common. `slipway capacity` shows how much room is left.
+          runbook: When so many fail at once, it is usually a network or a zone. Look first at what they have in common. `slipway rack capacity` shows how much room is left.
       - alert: SlipwayAgentDown
         expr: up{job="slipway-agent"} == 0
         for: 2m
@@ -109,13 +109,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} services have copies that fit on no node."
-          runbook: "`slipway explain SERVICE -a APP` shows what each node lacks. `slipway what-if node add --cpu 4 --memory 8192` shows whether another node would help."
+          runbook: "`slipway nodes explain SERVICE -a APP` shows what each node lacks. `slipway rack what-if node add --cpu 4 --memory 8192` shows whether another node would help."
       - alert: SlipwayBackupMissing
         expr: time() - max by (app, resource) (slipway_backup_proved_timestamp_seconds) > 30 * 3600
         labels: {severity: warning}
         annotations:
           summary: "The last proved backup of {{ $labels.resource }} of {{ $labels.app }} is {{ $value | humanizeDuration }} old."
-          runbook: "`slipway resources backups -a APP` shows what happened to the last ones. `slipway resources backup RESOURCE -a APP` makes one now."
+          runbook: "`slipway backups -a APP` shows what happened to the last ones. `slipway backups create RESOURCE -a APP` makes one now."
       - alert: SlipwayTrouble
         # Machines have alerts of their own, which also work without a leader. An upgrade may wait for days on purpose.
         expr: max by (kind, app, object) (max_over_time(slipway_trouble{kind!~"node|server|upgrade"}[1m])) > 0
@@ -139,7 +139,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The certificate of {{ $labels.host }} expires within a day, or has expired.
-          runbook: "`slipway certs` says what is in the way. When that is repaired, `slipway certs renew HOST` requests a new one at once. An imported one is replaced with `slipway certs import FILE`."
+          runbook: "`slipway rack certs` says what is in the way. When that is repaired, `slipway rack certs renew HOST` requests a new one at once. An imported one is replaced with `slipway rack certs import FILE`."
       - alert: SlipwayProcessesStuck
         expr: min_over_time(max by (state) (slipway_processes{state=~"assigned|pulling|starting|stopping"})[30m:1m]) > 0
         labels: {severity: info}
@@ -175,7 +175,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the answers of {{ $labels.app }}/{{ $labels.service }} are errors."
-          runbook: If SlipwayRequestsFail does not fire, the errors come from the app itself. Look at `slipway logs -s SERVICE -a APP`. To go back to an earlier release, run `slipway releases rollback RELEASE -a APP`.
+          runbook: If SlipwayRequestsFail does not fire, the errors come from the app itself. Look at `slipway logs -s SERVICE -a APP`. To go back to an earlier release, run `slipway rollback RELEASE -a APP`.
       - alert: SlipwayResponsesCut
         expr: sum by (app, service) (rate(slipway_router_responses_cut_total[5m])) / sum by (app, service) (rate(slipway_router_requests_total[5m])) > 0.01
         for: 5m

@@ -112,7 +112,7 @@ func (cmd DeleteApp) apply(c *change) *api.Error {
 	// The app may already write to the new database, and an undelete would bring it back with the old one.
 	if op := a.Operations.Open(); op != nil && op.Kind == api.OpAWSMove && op.Stage == api.AppStarting && !op.ByClient {
 		return api.Errorf(api.CodeConflict, "app %q is switching to its new database; wait for that: "+
-			"slipway operations watch %s", a.Name, op.ID).Because(api.ReasonBusy)
+			"slipway apps operations watch %s", a.Name, op.ID).Because(api.ReasonBusy)
 	}
 	a.Deleting = true
 	c.endAppOperation(&a, "the app was deleted")

@@ -88,7 +88,7 @@ func (v *View) AppBackup(app api.AppName, called string) (api.AppBackup, *api.Er
 		}
 		known = append(known, cmp.Or(b.Name, string(b.ID)))
 	}
-	return api.AppBackup{}, api.NotFoundSee("backup", called, known, "slipway apps backups "+string(app))
+	return api.AppBackup{}, api.NotFoundSee("backup", called, known, "slipway backups list -a "+string(app))
 }
 
 func (cmd BeginAppBackup) apply(c *change) *api.Error {
@@ -259,6 +259,6 @@ func (cmd DropAppBackup) apply(c *change) *api.Error {
 // partOfApp returns the error for the deletion of one part of a backup of an app.
 func partOfApp(id api.BackupID, app api.AppName, set *api.BackupSet) *api.Error {
 	return api.Errorf(api.CodeConflict,
-		"backup %s is a part of backup %s of the whole app; to delete all parts: slipway apps backups delete %[2]s -a %s",
+		"backup %s is a part of backup %s of the whole app; to delete all parts: slipway backups remove %[2]s -a %s",
 		id, set.ID, app)
 }

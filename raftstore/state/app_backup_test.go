@@ -89,8 +89,8 @@ func TestThePartsOfAnAppBackupStayTogether(t *testing.T) {
 		t.Fatalf("after nightly and failed backups it is %+v, %v", b, err)
 	}
 	w.refuses(BeginAppRestore{App: "shop", From: "shop", Backup: "FN13", Suffixes: []string{"a", "b"}}, "is failed")
-	w.refuses(DropBackup{App: "shop", Backup: "K0db"}, "slipway apps backups delete K0")
-	w.refuses(DropVolumeBackup{App: "shop", Volume: "VWEB", Backup: "K0web"}, "slipway apps backups delete K0")
+	w.refuses(DropBackup{App: "shop", Backup: "K0db"}, "slipway backups remove K0")
+	w.refuses(DropVolumeBackup{App: "shop", Volume: "VWEB", Backup: "K0web"}, "slipway backups remove K0")
 	for i := range api.AppBackupsKept {
 		w.backUp(api.BackupID(fmt.Sprint("K", i+1)), api.BackupProved)
 	}

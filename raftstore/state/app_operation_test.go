@@ -28,7 +28,7 @@ func TestARenameCannotTakeAnAppFromABuild(t *testing.T) {
 	w.must(CreateBuild{Build: api.Build{ID: "B8", App: "shop"}}) // after the leader has decided
 	w.refuses(take, "build B8 has not ended")
 	w.must(EndBuild{Build: "B8", Failure: "no"}, take)
-	w.refuses(CreateBuild{Build: api.Build{ID: "B9", App: "shop"}}, "slipway operations watch OA")
+	w.refuses(CreateBuild{Build: api.Build{ID: "B9", App: "shop"}}, "slipway apps operations watch OA")
 	w.must(CancelOperation{App: "shop", Operation: "OA"})
 	w.refuses(take, "was given up")
 }

@@ -143,11 +143,11 @@ func (v *View) namesApp(other *api.App, from, to api.AppName) string {
 	case other.Rename != nil && other.Rename.To == to:
 		return "another app is getting this name"
 	case other.Preview != nil && other.Preview.App == from:
-		return "it has previews; end them first: slipway previews disable -a " + string(from)
+		return "it has previews; end them first: slipway git previews disable -a " + string(from)
 	case other.Pipeline != nil && other.Pipeline.From == from:
 		return "another app gets its builds from it; see: slipway pipeline"
 	case r != nil && slices.ContainsFunc(r.Services, allows):
-		return "the manifest of another app names it under allow; see: slipway network"
+		return "the manifest of another app names it under allow; see: slipway apps network"
 	}
 	return ""
 }

@@ -29,7 +29,7 @@ func (cmd BeginAppRestore) apply(c *change) *api.Error {
 	case err != nil:
 		return err
 	case !b.Status.Kept() || len(cmd.Suffixes) != len(b.Members):
-		return api.Errorf(api.CodeConflict, "backup %s is %s, so nothing was restored; see: slipway apps backups %s", b.ID,
+		return api.Errorf(api.CodeConflict, "backup %s is %s, so nothing was restored; see: slipway backups list -a %s", b.ID,
 			b.Status, b.App)
 	case cmd.From != a.Name && (b.Clone != a.Name || a.Origin != cmd.From || a.Deployment != ""):
 		return api.Errorf(api.CodeConflict, "backup %s is of app %s; only a new clone of it can get it", b.ID, b.App)
@@ -52,7 +52,7 @@ func (c *change) beginPart(a *api.App, b *api.AppBackup, part *api.BackupPart, s
 	k := api.ServiceKey{App: a.Name, Service: part.Service}
 	if spec, ok := c.SpecAt(k); !ok || !spec.Pinned() || spec.Database() != part.Type {
 		return api.Errorf(api.CodeConflict,
-			"backup %s has %s, which app %s does not have any more, so nothing was restored; go back to its release first: slipway releases rollback %s -a %[3]s",
+			"backup %s has %s, which app %s does not have any more, so nothing was restored; go back to its release first: slipway rollback %s -a %[3]s",
 			b.ID, part.Called(), a.Name, b.Release)
 	}
 	if part.Type == "" {

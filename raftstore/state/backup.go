@@ -149,5 +149,5 @@ func (c *change) dropBackup(app api.AppName, id api.BackupID) *api.Error {
 		c.event("backup.deleted", b.App, string(b.Resource), string(b.ID))
 		return nil
 	}
-	return api.NotFoundSee("backup", string(id), known, "slipway resources backups -a "+string(app))
+	return api.NotFoundSee("backup", string(id), known, "slipway backups -a "+string(app))
 }

@@ -152,9 +152,9 @@ func (cmd EndBuild) apply(c *change) *api.Error {
 	}
 	if cmd.Release != nil && cmd.Deployment != nil {
 		if err := c.CheckHosts(b.App, cmd.Release.Services); err != nil { // another app took the name meanwhile
-			cmd.Release, cmd.Deployment, cmd.Failure = nil, nil, err.Message
+			cmd.Release, cmd.Deployment, cmd.Failure = nil, nil, c.storedMessage(err)
 		} else if err := c.CheckQuota(cmd.Release); err != nil {
-			cmd.Release, cmd.Deployment, cmd.Failure = nil, nil, err.Message
+			cmd.Release, cmd.Deployment, cmd.Failure = nil, nil, c.storedMessage(err)
 		}
 	}
 	b.Ended, b.Images, b.Failure, b.Cancelled = c.at, cmd.Images, cmd.Failure, cmd.Cancelled

@@ -28,14 +28,14 @@ func (cmd PutCatalogue) apply(c *change) *api.Error {
 	event, detail := "catalogue.set", one.URL+" at "+one.Commit
 	switch i := slices.IndexFunc(all, func(old api.Catalogue) bool { return old.Name == one.Name }); {
 	case one.URL == "" && i < 0:
-		return api.NotFoundSee("catalogue", one.Name, nil, "slipway templates catalogues")
+		return api.NotFoundSee("catalogue", one.Name, nil, "slipway apps templates catalogues")
 	case one.URL == "":
 		all, event, detail = slices.Delete(all, i, i+1), "catalogue.removed", ""
 	case i >= 0:
 		all[i] = one
 	case len(all) == cataloguesMax:
 		return api.Errorf(api.CodeExhausted,
-			"the rack has %d catalogues, the limit; remove one: slipway templates catalogues remove NAME", cataloguesMax)
+			"the rack has %d catalogues, the limit; remove one: slipway apps templates catalogues remove NAME", cataloguesMax)
 	default:
 		all = slices.Insert(all, 0, one)
 	}

@@ -219,7 +219,7 @@ func (cmd PutCertificate) apply(c *change) *api.Error {
 	case r.ID == "" || len(r.Hosts) == 0 || r.Chain == "" || len(r.Sealed) == 0:
 		return api.Errorf(api.CodeInvalid, "a certificate needs an ID, host names, a chain and a key")
 	case !known && len(c.CertificateIDs()) >= c.CertificatesMax():
-		return api.Errorf(api.CodeExhausted, "the rack has %d certificates, the limit; remove some: slipway certs remove ID",
+		return api.Errorf(api.CodeExhausted, "the rack has %d certificates, the limit; remove some: slipway rack certs remove ID",
 			c.CertificatesMax())
 	}
 	r.Version, r.Problem, r.Failures, r.Next = c.Index(), "", 0, time.Time{}
@@ -286,7 +286,7 @@ func (cmd RenewCertificate) apply(c *change) *api.Error {
 	}
 	if !old.Automatic {
 		return api.Errorf(api.CodeConflict,
-			"the rack did not request certificate %s, so it cannot renew it; import the new one: slipway certs import", cmd.ID)
+			"the rack did not request certificate %s, so it cannot renew it; import the new one: slipway rack certs import", cmd.ID)
 	}
 	r := *old
 	r.Renew, r.Next = c.at, time.Time{}
@@ -311,7 +311,7 @@ func (cmd RemoveCertificate) apply(c *change) *api.Error {
 func (c *change) findCertificate(id string) (*Certificate, *api.Error) {
 	r, ok := c.Certificate(id)
 	if !ok {
-		return nil, api.NotFoundSee("certificate", id, c.CertificateIDs(), "slipway certs")
+		return nil, api.NotFoundSee("certificate", id, c.CertificateIDs(), "slipway rack certs")
 	}
 	return r, nil
 }

@@ -91,7 +91,7 @@ func (RemoveCertifier) apply(c *change) *api.Error {
 	r, ok := c.Certifier()
 	if !ok {
 		return api.Errorf(api.CodeNotFound,
-			"the rack requests no certificates; set an authority with: slipway certs authority")
+			"the rack requests no certificates; set an authority with: slipway rack certs authority")
 	}
 	c.eraseCertifier()
 	c.event("certificates.authority", "", r.Directory, "signs no certificates any more")
@@ -109,7 +109,7 @@ func (cmd PutDNSProvider) apply(c *change) *api.Error {
 
 func (cmd RemoveDNSProvider) apply(c *change) *api.Error {
 	if _, ok := c.DNSProvider(cmd.Name); !ok {
-		return api.NotFoundSee("DNS provider", cmd.Name, nil, "slipway certs dns list")
+		return api.NotFoundSee("DNS provider", cmd.Name, nil, "slipway rack certs dns list")
 	}
 	c.eraseDNSProvider(cmd.Name)
 	c.event("certificates.dns", "", cmd.Name, "changes no DNS records any more")

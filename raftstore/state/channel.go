@@ -82,7 +82,7 @@ func (v *View) FindChannel(k api.ChannelKey) (*Channel, *api.Error) {
 	for other := range v.ChannelsBeside(k) {
 		known = append(known, other.Name)
 	}
-	return nil, api.NotFoundSee("channel", k.Name, known, "slipway alerts")
+	return nil, api.NotFoundSee("channel", k.Name, known, "slipway rack alerts")
 }
 
 func (c *change) saveChannel(r Channel) { put(c, &c.channels, channelKey(r.ChannelKey), &r) }
@@ -114,7 +114,7 @@ func (c *change) putChannel(asked Channel) *api.Error {
 	case asked.App != "" && (!exists || a.Deleting):
 		return api.NotFoundSee("app", string(asked.App), nil, "slipway apps")
 	case !known && len(slices.Collect(c.ChannelsBeside(asked.ChannelKey))) >= limit:
-		return api.Errorf(api.CodeExhausted, "%s has %d channels, the limit; remove one: slipway alerts remove NAME",
+		return api.Errorf(api.CodeExhausted, "%s has %d channels, the limit; remove one: slipway rack alerts remove NAME",
 			owner, limit)
 	case known && (old.Kind == api.ChannelHeartbeat) != (asked.Kind == api.ChannelHeartbeat):
 		return api.Errorf(api.CodeConflict, "channel %s is of the kind %s, which cannot become %s; choose another name",

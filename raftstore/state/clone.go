@@ -158,7 +158,7 @@ func (c *change) checkCloning(app api.AppName) *api.Error {
 	}
 	for clone := range c.Clones() {
 		if clone.App == app && clone.Ended.IsZero() && clone.Stage != CloneDeploy {
-			return api.Errorf(api.CodeConflict, "app %s is being cloned from %s; wait for that: slipway operations watch %s",
+			return api.Errorf(api.CodeConflict, "app %s is being cloned from %s; wait for that: slipway apps operations watch %s",
 				app, clone.Origin, clone.ID).Because(api.ReasonBusy)
 		}
 	}
@@ -183,7 +183,7 @@ func (cmd EndClone) apply(c *change) *api.Error {
 	if !a.Deleting && (a.Deployment == "" || cmd.Reason == api.ReasonCancelled) {
 		outcome := "the clone was removed"
 		if err := (DeleteApp{App: clone.App}).apply(c); err != nil {
-			outcome = "the clone stays: " + err.Message
+			outcome = "the clone stays: " + c.storedMessage(err)
 		}
 		clone.Failure += "; " + outcome
 		c.saveClone(clone)
@@ -202,7 +202,7 @@ func (c *change) scaleLikeOrigin(clone *Clone) (note string) {
 		scale := *s.Override
 		scale.Author, scale.At = clone.Author, c.at
 		if err := (SetScale{Key: k, Override: &scale}).apply(c); err != nil {
-			note = cmp.Or(note, string(k.Service)+" has the scale of its manifest: "+err.Message)
+			note = cmp.Or(note, string(k.Service)+" has the scale of its manifest: "+c.storedMessage(err))
 		}
 	}
 	return note

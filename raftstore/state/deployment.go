@@ -141,7 +141,7 @@ func (v *View) releaseOf(app api.AppName, id api.ReleaseID) (*api.Release, *api.
 // checkDeployment returns why a release of an app cannot be deployed now.
 func (c *change) checkDeployment(a *api.App, r *api.Release, cmd CreateDeployment) *api.Error {
 	if len(r.Services) == 0 && (len(r.Managed) == 0 || c.Format() < FormatV06) {
-		return api.Errorf(api.CodeInvalid, "release %s has no services; build the app first: slipway build -a %s", r.ID,
+		return api.Errorf(api.CodeInvalid, "release %s has no services; build the app first: slipway builds create -a %s", r.ID,
 			a.Name)
 	}
 	if _, ok := c.Deployment(cmd.Deployment.ID); ok {

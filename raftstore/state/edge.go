@@ -123,7 +123,7 @@ func (c *change) checkFloating(text string) *api.Error {
 }
 
 func tooManyAddresses(what string) *api.Error {
-	return api.Errorf(api.CodeExhausted, "the rack has %d %s, the limit; remove one: slipway addresses remove ADDRESS",
+	return api.Errorf(api.CodeExhausted, "the rack has %d %s, the limit; remove one: slipway rack addresses remove ADDRESS",
 		AddressesMax, what)
 }
 
@@ -208,7 +208,7 @@ func (cmd RemoveAddress) apply(c *change) *api.Error {
 		c.event("address.deleted", "", cmd.Address, "no node has it any more")
 	} else {
 		known := append(table.Keys(c.floating), table.Keys(c.dnsNames)...)
-		return api.NotFoundSee("address", cmd.Address, known, "slipway addresses")
+		return api.NotFoundSee("address", cmd.Address, known, "slipway rack addresses")
 	}
 	c.changeTable()
 	return nil

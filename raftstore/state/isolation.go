@@ -111,5 +111,5 @@ func (c *change) checkIsolates(n *api.Node) *api.Error {
 		return nil
 	}
 	return api.Errorf(api.CodeConflict, "the rack has closed apps, and node %s cannot keep apps apart: %s; "+
-		"upgrade it, and run slipwayd check there, or open what is closed, see: slipway network", n.Name, why)
+		"upgrade it, and run slipwayd check there, or open what is closed, see: slipway apps network", n.Name, why)
 }

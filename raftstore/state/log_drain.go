@@ -59,7 +59,7 @@ func (c *change) putDrain(r LogDrain) *api.Error {
 	case r.App != "" && !exists:
 		return api.NotFoundSee("app", string(r.App), nil, "slipway apps")
 	case !known && len(c.DrainNames()) >= DrainsMax:
-		return api.Errorf(api.CodeExhausted, "the rack has %d drains, the limit; remove one: slipway drains remove NAME",
+		return api.Errorf(api.CodeExhausted, "the rack has %d drains, the limit; remove one: slipway rack drains remove NAME",
 			DrainsMax)
 	case known && old.App == r.App:
 		r.Created = old.Created
@@ -77,7 +77,7 @@ func (cmd RemoveLogDrain) apply(c *change) *api.Error { return c.removeDrain(cmd
 func (c *change) removeDrain(name string) *api.Error {
 	r, ok := c.Drain(name)
 	if !ok {
-		return api.NotFoundSee("drain", name, c.DrainNames(), "slipway drains")
+		return api.NotFoundSee("drain", name, c.DrainNames(), "slipway rack drains")
 	}
 	c.eraseDrain(name)
 	c.event("drain.removed", r.App, name, "sent lines to "+r.URL)

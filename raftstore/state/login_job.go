@@ -38,7 +38,7 @@ func (cmd LogInJob) Check(v *View) *api.Error {
 			unprotected = " (not protected)"
 		}
 		return api.Errorf(api.CodeDenied, "no rule of this rack is for this job: repository %q with the ID %q, ref %q%s, "+
-			"event %q, environment %q; an admin sees the rules with: slipway logins rules",
+			"event %q, environment %q; an admin sees the rules with: slipway rack logins rules",
 			j.Repository, j.RepositoryID, j.Ref, unprotected, j.Event, j.Environment)
 	}
 	for t := range v.Tokens() {

@@ -107,10 +107,10 @@ func (cmd LogInPerson) Check(v *View) *api.Error {
 	case !ok || provider.Issuer != cmd.Claims.Issuer:
 		return api.Errorf(api.CodeConflict, "the login provider of the rack has changed; log in again")
 	case known && p.Removed:
-		return api.Errorf(api.CodeDenied, "%s was removed from this rack; an admin can undo that: slipway logins admit %s",
+		return api.Errorf(api.CodeDenied, "%s was removed from this rack; an admin can undo that: slipway rack logins admit %s",
 			p.Name, p.Name)
 	case blocked != "":
-		return api.Errorf(api.CodeDenied, "%s was removed from this rack; an admin can undo that: slipway logins admit %[1]s",
+		return api.Errorf(api.CodeDenied, "%s was removed from this rack; an admin can undo that: slipway rack logins admit %[1]s",
 			blocked)
 	case len(v.rulesOf(&cmd.Claims)) == 0:
 		return api.Errorf(api.CodeDenied, "no rule of this rack gives %s a role; ask an admin for one. "+
@@ -252,5 +252,5 @@ func (v *View) personNamed(name string) (Person, *api.Error) {
 		}
 		known = append(known, p.Name)
 	}
-	return Person{}, api.NotFoundSee("person", name, known, "slipway logins")
+	return Person{}, api.NotFoundSee("person", name, known, "slipway rack logins")
 }

@@ -35,7 +35,7 @@ func (v *View) LoginProvider() (*LoginProvider, bool) { return table.Get(v.login
 // NoLoginProvider returns the error for a rack without a provider.
 func NoLoginProvider() *api.Error {
 	return api.Errorf(api.CodeNotFound,
-		"the rack has no login provider; an admin sets one with: slipway logins provider set ISSUER")
+		"the rack has no login provider; an admin sets one with: slipway rack logins provider set ISSUER")
 }
 
 func (cmd PutLoginProvider) apply(c *change) *api.Error {

@@ -41,7 +41,7 @@ func (cmd PutLoginRule) apply(c *change) *api.Error {
 	}
 	if _, known := table.Get(c.loginRules, r.Name); !known && table.Len(c.loginRules) >= loginRulesMax {
 		return api.Errorf(api.CodeExhausted,
-			"the rack has %d login rules, the limit; remove one: slipway logins rules remove NAME", loginRulesMax)
+			"the rack has %d login rules, the limit; remove one: slipway rack logins rules remove NAME", loginRulesMax)
 	}
 	if _, ok := c.LoginProvider(); !ok && r.Subject != "" {
 		return NoLoginProvider()
@@ -75,7 +75,7 @@ func (cmd PutLoginRule) apply(c *change) *api.Error {
 func (cmd RemoveLoginRule) apply(c *change) *api.Error {
 	r, ok := table.Get(c.loginRules, cmd.Name)
 	if !ok {
-		return api.NotFoundSee("login rule", cmd.Name, table.Keys(c.loginRules), "slipway logins rules")
+		return api.NotFoundSee("login rule", cmd.Name, table.Keys(c.loginRules), "slipway rack logins rules")
 	}
 	drop(c, &c.loginRules, r.Name)
 	c.event("login.rule-removed", "", r.Name, r.Who())

@@ -244,7 +244,7 @@ func (s SetAccount) Apply(c *Cloud, at time.Time) (cloudEvent, *api.Error) {
 	}
 	if len(c.Resources) > 0 && (s.Account.Region != c.Region || s.Account.Endpoint != c.Endpoint) {
 		return cloudEvent{}, api.Errorf(api.CodeConflict,
-			"AWS holds resources in %s, so the region and the endpoint stay as they are; see: slipway aws", c.Region)
+			"AWS holds resources in %s, so the region and the endpoint stay as they are; see: slipway rack aws", c.Region)
 	}
 	if len(c.Resources) > 0 && s.Account.Number != c.Number {
 		return cloudEvent{}, api.Errorf(api.CodeConflict,
@@ -312,7 +312,7 @@ func (RemoveAccount) Apply(c *Cloud, _ time.Time) (cloudEvent, *api.Error) {
 	if len(c.Targets) > 0 {
 		pool := c.Targets[0].Pool
 		return cloudEvent{}, api.Errorf(api.CodeConflict, "the nodes of pool %s are targets of load balancers at AWS; end that first: "+
-			"slipway pools set %s --target-groups none", pool, pool)
+			"slipway rack pools set %s --target-groups none", pool, pool)
 	}
 	region := c.Region
 	*c = Cloud{}

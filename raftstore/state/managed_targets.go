@@ -54,7 +54,7 @@ func (s SetTargets) Apply(c *Cloud, _ time.Time) (cloudEvent, *api.Error) {
 		return cloudEvent{}, api.Errorf(api.CodeInvalid, "%v", err)
 	}
 	if c.Region == "" {
-		return cloudEvent{}, api.Errorf(api.CodeConflict, "the rack has no account at AWS; set it: slipway aws set")
+		return cloudEvent{}, api.Errorf(api.CodeConflict, "the rack has no account at AWS; set it: slipway rack aws set")
 	}
 	if err := pools.CheckTargetGroups(s.Groups, c.Region); err != nil {
 		return cloudEvent{}, err

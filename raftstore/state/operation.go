@@ -186,7 +186,7 @@ func (cmd SettleData) apply(c *change) *api.Error {
 }
 
 func hasEnded(id api.OperationID) *api.Error {
-	return api.Errorf(api.CodeConflict, "operation %s has ended already; see: slipway operations --all", id)
+	return api.Errorf(api.CodeConflict, "operation %s has ended already; see: slipway apps operations --all", id)
 }
 
 func (cmd CancelOperation) apply(c *change) *api.Error {
@@ -219,7 +219,7 @@ func (cmd CancelOperation) apply(c *change) *api.Error {
 		}
 	}
 	return api.Errorf(api.CodeConflict,
-		"operation %s has ended, or its data is already in use; see: slipway operations --all -a %s", cmd.Operation, cmd.App)
+		"operation %s has ended, or its data is already in use; see: slipway apps operations --all -a %s", cmd.Operation, cmd.App)
 }
 
 // endChangesOf ends the restores, upgrades and moves of an app that is being deleted. So it comes back with the data

@@ -69,7 +69,7 @@ func (cmd BeginOwnedRestore) apply(c *change) *api.Error {
 		case replacesPath(parts[0]):
 			return api.Errorf(unsaved.Code, "%s", withoutBackup(unsaved.Message))
 		default: // sick data are what restores are for
-			course.Unsaved = unsaved.Message
+			course.Unsaved = c.storedMessage(unsaved)
 		}
 	}
 	for _, part := range parts {

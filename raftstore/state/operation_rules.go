@@ -128,7 +128,7 @@ func (v *View) busy(app api.AppName, b *api.Blocker) *api.Error {
 	if b == nil {
 		return nil
 	}
-	text, next := b.Text, "wait for that: slipway operations watch "+string(b.ID)
+	text, next := b.Text, "wait for that: slipway apps operations watch "+string(b.ID)
 	switch {
 	case v.format < FormatOperations && b.Kind == api.OpDeployment:
 		text, next = "app "+string(app)+" is being deployed", "wait for that: slipway why -a "+string(app)

@@ -69,7 +69,7 @@ func (cmd SetPipeline) apply(c *change) *api.Error {
 		for before, ok := &from, true; ok; before, ok = c.Staging(before) {
 			if before.Name == a.Name {
 				return api.Errorf(api.CodeInvalid,
-					"app %s cannot take its builds from %s, which would be a circle; see: slipway workflows", a.Name, p.From)
+					"app %s cannot take its builds from %s, which would be a circle; see: slipway pipeline workflows", a.Name, p.From)
 			}
 		}
 		p.FromCreated = from.Created

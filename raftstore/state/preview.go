@@ -95,7 +95,7 @@ func (v *View) FindPull(app api.AppName, number int) (*Pull, *api.Error) {
 	if p, ok := v.Pull(app, number); ok && p.Closed.IsZero() {
 		return p, nil
 	}
-	return nil, api.NotFoundSee("pull request", fmt.Sprint(number), nil, "slipway previews -a "+string(app))
+	return nil, api.NotFoundSee("pull request", fmt.Sprint(number), nil, "slipway git previews -a "+string(app))
 }
 
 // PreviewName returns the name of the preview of a pull request.

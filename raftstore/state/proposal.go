@@ -183,9 +183,9 @@ func (c *change) waitingProposal(k ProposalKey) (Proposal, *api.Error) {
 	p, ok := c.Proposal(k)
 	switch {
 	case !ok:
-		return Proposal{}, api.NotFoundSee("proposal", string(k.ID), nil, "slipway proposals -a "+string(k.App))
+		return Proposal{}, api.NotFoundSee("proposal", string(k.ID), nil, "slipway pipeline proposals -a "+string(k.App))
 	case p.Status != api.ProposalWaiting:
-		return *p, api.Errorf(api.CodeConflict, "proposal %s has ended as %s; see: slipway proposals info %[1]s -a %[3]s",
+		return *p, api.Errorf(api.CodeConflict, "proposal %s has ended as %s; see: slipway pipeline proposals info %[1]s -a %[3]s",
 			p.ID, p.Status, p.App)
 	}
 	return *p, nil
@@ -246,7 +246,7 @@ func (c *change) createProposal(a *api.App, p Proposal) *api.Error {
 	}
 	if own >= ProposalsWaitingMax {
 		return api.Errorf(api.CodeExhausted,
-			"%d proposals of %s wait for app %s, the limit; take one back: slipway proposals reject ID -a %[3]s",
+			"%d proposals of %s wait for app %s, the limit; take one back: slipway pipeline proposals reject ID -a %[3]s",
 			own, p.Author, a.Name)
 	}
 	if p.Trial != nil {
@@ -293,10 +293,10 @@ func (cmd ApproveProposal) apply(c *change) *api.Error {
 	case p.Approver != "":
 		return api.Errorf(api.CodeConflict, "%s has approved proposal %s already", p.Approver, p.ID)
 	case p.Trying():
-		return api.Errorf(api.CodeConflict, "proposal %s has no result yet: %s; see: slipway proposals info %[1]s -a %[3]s",
+		return api.Errorf(api.CodeConflict, "proposal %s has no result yet: %s; see: slipway pipeline proposals info %[1]s -a %[3]s",
 			p.ID, p.Trial.Doing(), p.App)
 	case !shown.Closed(api.GateApproval):
-		return api.Errorf(api.CodeConflict, "proposal %s needs no approval; see: slipway proposals info %[1]s -a %s", p.ID, p.App)
+		return api.Errorf(api.CodeConflict, "proposal %s needs no approval; see: slipway pipeline proposals info %[1]s -a %s", p.ID, p.App)
 	case p.Unconfirmed && !p.Asked && (a.Pipeline == nil || !a.Pipeline.Approval): // it needs no second person
 	case among(p.Authors, c.actor) || slices.ContainsFunc(cmd.Names, func(n string) bool { return among(p.Authors, n) }):
 		return api.Errorf(api.CodeDenied, "%s has a part in proposal %s, and so cannot approve it; ask somebody else",

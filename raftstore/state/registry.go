@@ -55,7 +55,7 @@ func (cmd PutRegistry) apply(c *change) *api.Error {
 		what = "registry.changed"
 	case len(c.RegistryServers()) >= registriesMax:
 		return api.Errorf(api.CodeExhausted,
-			"the rack has the logins of %d registries, the limit; remove one: slipway registries remove SERVER", registriesMax)
+			"the rack has the logins of %d registries, the limit; remove one: slipway rack registries remove SERVER", registriesMax)
 	}
 	r.Changed = c.at
 	c.saveRegistry(r)
@@ -66,7 +66,7 @@ func (cmd PutRegistry) apply(c *change) *api.Error {
 func (cmd RemoveRegistry) apply(c *change) *api.Error {
 	r, ok := c.Registry(cmd.Server)
 	if !ok {
-		return api.NotFoundSee("registry", cmd.Server, c.RegistryServers(), "slipway registries")
+		return api.NotFoundSee("registry", cmd.Server, c.RegistryServers(), "slipway rack registries")
 	}
 	c.eraseRegistry(cmd.Server)
 	c.event("registry.removed", "", r.Server, "user "+r.Username)

@@ -30,6 +30,11 @@ func (v *View) Requests() iter.Seq2[api.RequestID, time.Time] {
 func (v *View) Outcome(id api.RequestID) (*Outcome, bool) { return table.Get(v.requests, string(id)) }
 
 func (c *change) saveOutcome(id api.RequestID, o Outcome) {
+	if o.Err != nil {
+		stored := *o.Err
+		stored.Message = c.storedMessage(o.Err)
+		o.Err = &stored
+	}
 	if o.Err != nil && c.Format() < FormatOperations {
 		o.Err = &api.Error{Code: o.Err.Code, Message: o.Err.Message, Err: o.Err.Err}
 	}

@@ -54,13 +54,13 @@ func (c *change) setSilence(s api.Silence) *api.Error {
 	about := cmp.Or(s.Trouble, "all troubles")
 	switch {
 	case s.Until.IsZero() && !known:
-		return api.Errorf(api.CodeNotFound, "%s has no silence for %s; see: slipway alerts", appOrRack(s.App), about)
+		return api.Errorf(api.CodeNotFound, "%s has no silence for %s; see: slipway rack alerts", appOrRack(s.App), about)
 	case s.Until.IsZero():
 		drop(c, &c.silences, silenceKey(&s))
 		c.event("silence.ended", s.App, about, "")
 	case others >= SilencesMax:
 		return api.Errorf(api.CodeExhausted,
-			"%s has %d silences, the limit; end some, or silence a whole kind: slipway alerts silence --help",
+			"%s has %d silences, the limit; end some, or silence a whole kind: slipway rack alerts silence --help",
 			appOrRack(s.App), SilencesMax)
 	default:
 		s.Author, s.Reason = c.actor, c.reason

@@ -14,7 +14,7 @@ func TestARevertGoesToTheNewestStandby(t *testing.T) {
 	revert := RevertVolume{App: "shop", Volume: s.record(database).ID, Generation: 3}
 	process := s.record(database).Standby(3).Process
 	s.must(NoteStandby{Database: s.database(), Standby: 3, Problem: api.ProblemNewest})
-	const advice = "slipway rack upgrade --finish; then: slipway volumes revert db --generation 3 -a shop"
+	const advice = "slipway rack upgrade --finish; then: slipway backups undo db --generation 3 -a shop"
 	if info := s.View().CopiesOf(s.record(database)); info.Safe || !strings.HasSuffix(info.Why, advice) {
 		t.Errorf("the copies are %+v", info)
 	}
@@ -43,7 +43,7 @@ func TestTheAdviceForALostPrimaryKeepsTheNewestData(t *testing.T) {
 	s.must(RaiseFormat{To: FormatForgotten}, SetNodeStatus{Node: "n1", Status: api.NodeDown})
 	s.must(BeginSwitch{Database: s.database()})
 	s.must(NoteStandby{Database: s.database(), Standby: 2, Problem: api.ProblemNewest})
-	want := []string{"slipway volumes revert db --generation 2 -a shop"}
+	want := []string{"slipway backups undo db --generation 2 -a shop"}
 	if loss := s.View().LossOf(s.record(database)); !slices.Equal(loss.Next, want) {
 		t.Errorf("the advice is %q", loss.Next)
 	}

@@ -67,7 +67,7 @@ func (v *View) team(name api.TeamName) (*api.Team, *api.Error) {
 	if t, ok := v.Team(name); ok {
 		return t, nil
 	}
-	return nil, api.NotFoundSee("team", string(name), nil, "slipway teams")
+	return nil, api.NotFoundSee("team", string(name), nil, "slipway rack teams")
 }
 
 // listMax limits the pools and the shares of a team.
@@ -118,7 +118,7 @@ func (cmd PutTeam) apply(c *change) *api.Error {
 	event := "team.changed"
 	switch {
 	case cmd.New && missing == nil:
-		return api.Errorf(api.CodeConflict, "team %q exists already; change it with: slipway teams set %s", t.Name, t.Name)
+		return api.Errorf(api.CodeConflict, "team %q exists already; change it with: slipway rack teams set %s", t.Name, t.Name)
 	case cmd.New:
 		t.Created, event = c.at, "team.created"
 	case missing != nil:

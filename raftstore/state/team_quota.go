@@ -162,7 +162,7 @@ func (v *View) checkRoom(t *api.Team, app api.AppName, what string, more api.Res
 	}
 	if why := v.roomOfApp(t, app).Lacks(more); why != "" {
 		return api.Errorf(api.CodeExhausted,
-			"%s does not fit: %s; reserve less, or ask an admin for more, see: slipway teams info %s", what, why, t.Name)
+			"%s does not fit: %s; reserve less, or ask an admin for more, see: slipway rack teams info %s", what, why, t.Name)
 	}
 	return nil
 }
@@ -311,7 +311,7 @@ func checkServices(t *api.Team, r *api.Release, before, active []api.ServiceSpec
 		if most := t.Quota.PriorityMax(); spec.Priority > most && chosen &&
 			(had == nil || spec.Priority > had.Priority) {
 			return api.Errorf(api.CodeExhausted, "service %s has priority %d, and the quota of team %s allows %d; "+
-				"lower it, or ask an admin for: slipway teams set %s --priority %d", spec.Name, spec.Priority, t.Name, most,
+				"lower it, or ask an admin for: slipway rack teams set %s --priority %d", spec.Name, spec.Priority, t.Name, most,
 				t.Name, spec.Priority)
 		}
 		if err := checkPool(t, spec, had); err != nil {
@@ -339,7 +339,7 @@ func checkAccess(t *api.Team, r *api.Release, spec, had *api.ServiceSpec) *api.E
 	for _, asked := range spec.Privileges() {
 		if !t.Privileged && (had == nil || !slices.Contains(had.Privileges(), asked)) {
 			return api.Errorf(api.CodeConflict, "service %s asks for %s, and team %s has no privileges; "+
-				"remove it, or ask an admin for: slipway teams set %[3]s --privileged", spec.Name, asked, t.Name)
+				"remove it, or ask an admin for: slipway rack teams set %[3]s --privileged", spec.Name, asked, t.Name)
 		}
 	}
 	for _, share := range sharesOf(spec) {
@@ -348,7 +348,7 @@ func checkAccess(t *api.Team, r *api.Release, spec, had *api.ServiceSpec) *api.E
 		if r.Managed[api.ResourceName(server)]["type"] != "efs" && !slices.ContainsFunc(t.Shares, below) &&
 			!slices.Contains(sharesOf(had), share) {
 			return api.Errorf(api.CodeConflict, "service %s mounts %s, which is no NFS directory of team %s; "+
-				"ask an admin to add it with: slipway teams set %s --nfs", spec.Name, share, t.Name, t.Name)
+				"ask an admin to add it with: slipway rack teams set %s --nfs", spec.Name, share, t.Name, t.Name)
 		}
 	}
 	return nil

@@ -260,7 +260,7 @@ func (cmd RunTimer) apply(c *change) *api.Error {
 		if err := c.startTimedJob(cmd); err != nil && cmd.Asked {
 			return err
 		} else if err != nil {
-			cmd.Note = err.Message
+			cmd.Note = c.storedMessage(err)
 		}
 	}
 	next := *t

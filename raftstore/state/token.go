@@ -116,7 +116,7 @@ func (c *change) putToken(t Token) *api.Error {
 	for other := range c.Tokens() {
 		if other.Name == t.Name && other.ID != t.ID && api.UserRole(t.Role) {
 			return api.Errorf(api.CodeConflict,
-				"token %q exists already; choose another name, or delete it first: slipway tokens delete %s", t.Name, t.Name)
+				"token %q exists already; choose another name, or delete it first: slipway rack tokens delete %s", t.Name, t.Name)
 		}
 	}
 	if _, missing := c.personNamed(t.Name); missing == nil && api.UserRole(t.Role) {
@@ -170,7 +170,7 @@ func (c *change) lastPermanentAdmin(t *Token) bool {
 func lastAdmin(t *Token) *api.Error {
 	return api.Errorf(api.CodeConflict,
 		"token %q must stay as it is, because no other token of role admin is valid for ever; "+
-			"create one first: slipway tokens create NAME --role admin", t.Name)
+			"create one first: slipway rack tokens create NAME --role admin", t.Name)
 }
 
 // tokenSummary describes the rights of a token.

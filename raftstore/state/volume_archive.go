@@ -151,11 +151,11 @@ func (c *change) endHistory(r *api.VolumeRecord) {
 }
 
 // archiveWayBack is wayBack for a database whose archive is newer than a backup, which may be nil; "" for any other.
-func archiveWayBack(r *api.VolumeRecord, b *api.Backup) (command, backup string) {
+func (v *View) archiveWayBack(r *api.VolumeRecord, b *api.Backup) (command, backup string) {
 	latest := r.Archive.Latest()
 	if latest.IsZero() || b != nil && (b.Created.After(latest) || r.Archive.Outdated) {
 		return "", ""
 	}
-	return "slipway resources restore " + r.Name() + " -a " + string(r.App),
+	return "slipway backups restore " + v.BackupName(r) + " -a " + string(r.App),
 		"the archive has all commits up to " + latest.UTC().Format("2006-01-02 15:04") + " UTC or later"
 }

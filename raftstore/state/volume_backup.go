@@ -80,17 +80,17 @@ func (v *View) NoBackup(r *api.VolumeRecord) *api.Error {
 	case !known || a.Deleting:
 		return api.Errorf(api.CodeConflict, "app %q is being deleted", r.App)
 	case r.Resource != "":
-		return api.Errorf(api.CodeInvalid, "%s is a database; back it up with: slipway resources backup %[1]s -a %s",
+		return api.Errorf(api.CodeInvalid, "%s is a database; back it up with: slipway backups create %[1]s -a %s",
 			r.Name(), r.App)
 	case r.PerNode:
 		return api.Errorf(api.CodeInvalid,
-			"%s has other volumes on each node, and these are in no backup; copy their files with: slipway cp", r.Name())
+			"%s has other volumes on each node, and these are in no backup; copy their files with: slipway ps cp", r.Name())
 	case r.Current.Node == "" || len(r.Current.Used) == 0:
 		return api.Errorf(api.CodeConflict, "the volumes of %s have no data yet; see: slipway ps -a %s", r.Name(), r.App)
 	case loss != nil:
 		return api.Errorf(api.CodeConflict, "%s; see: slipway volumes -a %s", loss.Cause, r.App)
 	case r.BackingUp() != nil:
-		return api.Errorf(api.CodeConflict, "backup %s of %s has not ended; see: slipway volumes backups -a %s",
+		return api.Errorf(api.CodeConflict, "backup %s of %s has not ended; see: slipway backups list %[2]s -a %s",
 			r.BackingUp().ID, r.Name(), r.App)
 	}
 	return nil
@@ -239,7 +239,7 @@ func (cmd DropVolumeBackup) apply(c *change) *api.Error {
 	}
 	switch b := r.Backup(cmd.Backup); {
 	case b == nil:
-		return api.NotFoundSee("backup", string(cmd.Backup), nil, "slipway volumes backups -a "+string(r.App))
+		return api.NotFoundSee("backup", string(cmd.Backup), nil, listBackupsCommand(&r))
 	case b.Status == api.BackupRunning:
 		return api.Errorf(api.CodeConflict, "backup %s has not ended", b.ID)
 	case b.Set != nil:

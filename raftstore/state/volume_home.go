@@ -184,11 +184,11 @@ func (h *homes) hasShared(service api.ServiceName, name string) bool {
 func (h *homes) apart(a, b holding) *api.Error {
 	if a.volume == b.volume {
 		return api.Errorf(api.CodeConflict,
-			"volume %s cannot be shared yet: %s and %s each have their own, with data; remove it from the services whose files you do not need, deploy, and then add it to them again; their files stay on their node, and slipway cp copies them before",
+			"volume %s cannot be shared yet: %s and %s each have their own, with data; remove it from the services whose files you do not need, deploy, and then add it to them again; their files stay on their node, and slipway ps cp copies them before",
 			a.volume, a.home, b.home)
 	}
 	return api.Errorf(api.CodeConflict,
-		"volume %s of %s and volume %s of %s have data in separate places, and services that share a volume need all their data in one place; give one of the two a new name, which starts empty, and copy its files with slipway cp; the old data is kept, see: slipway volumes -a %s",
+		"volume %s of %s and volume %s of %s have data in separate places, and services that share a volume need all their data in one place; give one of the two a new name, which starts empty, and copy its files with slipway ps cp; the old data is kept, see: slipway volumes -a %s",
 		a.volume, a.service, b.volume, b.service, h.app)
 }
 
@@ -207,7 +207,7 @@ func (c *change) checkHomes(a *api.App, r *api.Release) *api.Error {
 			}
 			if all := h.holders(spec.DataName(), volume); len(all) > 0 && all[0] != spec.Home() {
 				return api.Errorf(api.CodeConflict,
-					"release %s is older than the data of volume %s, and would start service %s without that data; create the release again: slipway releases rollback %[1]s -a %[4]s",
+					"release %s is older than the data of volume %s, and would start service %s without that data; create the release again: slipway rollback %[1]s -a %[4]s",
 					r.ID, volume.Name, spec.Name, a.Name)
 			}
 		}

@@ -61,15 +61,15 @@ func (v *View) wayBack(r *api.VolumeRecord) (command, backup string) {
 	_, deployed := v.Spec(v.TargetRelease(a), r.Service)
 	deployed = deployed || v.mayHaveOtherUsers(r) && len(v.Sharers(r.Key())) > 0
 	b, usual := v.lastBackup(r.Key())
-	if command, backup = archiveWayBack(r, b); command != "" && deployed {
+	if command, backup = v.archiveWayBack(r, b); command != "" && deployed {
 		return command, backup
 	}
 	if b != nil && deployed {
-		name := r.Name()
+		name := v.BackupName(r)
 		if !usual {
 			name += " " + string(b.ID)
 		}
-		return fmt.Sprintf("slipway resources restore %s -a %s", name, r.App),
+		return fmt.Sprintf("slipway backups restore %s -a %s", name, r.App),
 			"the last backup is from " + b.Created.UTC().Format("2006-01-02 15:04") + " UTC"
 	}
 	if command, made := v.filesBack(r); command != "" {

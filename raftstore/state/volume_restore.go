@@ -62,7 +62,7 @@ func (c *change) beginRestoreFrom(cmd BeginRestore, from api.AppName) *api.Error
 		all := c.Backups(from, "")
 		at := slices.IndexFunc(all, func(b *api.Backup) bool { return b.ID == cmd.Backup && b.Status.Kept() })
 		if at < 0 {
-			return api.NotFoundSee("backup", string(cmd.Backup), nil, "slipway resources backups -a "+string(a.Name))
+			return api.NotFoundSee("backup", string(cmd.Backup), nil, "slipway backups -a "+string(a.Name))
 		}
 		cmd.Point = all[at].Point
 	}

@@ -61,13 +61,13 @@ func RestoreNewest(r *api.VolumeRecord, suffix string) BeginFileRestore {
 
 // restorable returns the backup of a record that a restore takes.
 func restorable(r *api.VolumeRecord, id api.BackupID) (*api.VolumeBackup, *api.Error) {
-	b, see := r.Backup(id), "slipway volumes backups -a "+string(r.App)
+	b, see := r.Backup(id), listBackupsCommand(r)
 	if id == "" {
 		b = r.NewestBackup()
 	}
 	switch {
 	case r.Resource != "":
-		return nil, api.Errorf(api.CodeInvalid, "%s is a database; restore it with: slipway resources restore %[1]s -a %s",
+		return nil, api.Errorf(api.CodeInvalid, "%s is a database; restore it with: slipway backups restore %[1]s -a %s",
 			r.Name(), r.App)
 	case b == nil && id == "":
 		return nil, api.Errorf(api.CodeNotFound, "there is no backup of the volumes of %s; see: %s", r.Name(), see)
@@ -285,7 +285,28 @@ func (v *View) filesBack(r *api.VolumeRecord) (command string, made time.Time) {
 	if spec, ok := v.SpecAt(r.Key()); b == nil || !ok || !spec.Pinned() {
 		return "", made
 	}
-	return fmt.Sprintf("slipway volumes restore %s -a %s", v.VolumeName(r), r.App), b.Created
+	return fmt.Sprintf("slipway backups restore %s -a %s", v.BackupName(r), r.App), b.Created
+}
+
+// listBackupsCommand returns the command that lists the backups of a record.
+func listBackupsCommand(r *api.VolumeRecord) string {
+	return fmt.Sprintf("slipway backups list %s -a %s", r.Name(), r.App)
+}
+
+// BackupName returns what names a record in `slipway backups`. That is its ID if the name would be ambiguous, as it is
+// when a database and a service have the same name.
+func (v *View) BackupName(r *api.VolumeRecord) string {
+	namesake := api.ResourceName(r.Name()).Service()
+	if r.Serves() {
+		namesake = api.ServiceName(r.Name())
+	}
+	if len(v.VolumesOf(api.ServiceKey{App: r.App, Service: namesake})) > 0 {
+		return string(r.ID)
+	}
+	if r.Resource != "" {
+		return r.Name()
+	}
+	return v.VolumeName(r)
 }
 
 // VolumeName returns what names a record in a command: its service, or its ID if that has several.

@@ -61,7 +61,7 @@ func askAddChannel(l *call) (*form, error) {
 			{Name: "name", Label: "Name", Help: "Leave empty to name the channel after its type."},
 			{Name: "deployments", Label: "Also send a message when a deployment finishes", Kind: "checkbox"},
 		},
-		Command: "slipway alerts add URL",
+		Command: "slipway rack alerts add URL",
 		do: func() (outcome, error) {
 			key := sha256.Sum256([]byte(l.conn.secret + l.conn.form)) // the same if the form is sent again
 			target := api.ChannelTarget{URL: l.field("url"), Kind: api.ChannelKind(l.field("kind")),
@@ -143,7 +143,7 @@ func askSilence(l *call) (*form, error) {
 				{"30m", "30 minutes"}, {"1h", "1 hour"},
 				{"4h", "4 hours"}, {"12h", "12 hours"}, {"24h", "1 day"}, {"168h", "7 days"}}},
 		},
-		Command: "slipway alerts silence --for 1h",
+		Command: "slipway rack alerts silence --for 1h",
 		do: func() (outcome, error) {
 			length, err := l.span("for")
 			if err == nil && length == 0 {
@@ -165,7 +165,7 @@ func askEndSilence(l *call) (*form, error) {
 	if err := firstError(err1, err2); err != nil {
 		return nil, err
 	}
-	command := strings.TrimSpace("slipway alerts silence --end " + trouble)
+	command := strings.TrimSpace("slipway rack alerts silence --end " + trouble)
 	if app != "" {
 		command += " -a " + string(app)
 	}

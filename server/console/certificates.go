@@ -75,7 +75,7 @@ func askAuthority(l *call) (*form, error) {
 			{Name: "email", Label: "Email address", Kind: "email", Value: a.Email, Stored: true,
 				Help: "Optional. The certificate authority sends its notices here."},
 		},
-		Command: "slipway certs authority set", Basis: basis(a),
+		Command: "slipway rack certs authority set", Basis: basis(a),
 		do: func() (outcome, error) {
 			if l.field("directory") != a.Directory { // its roots and its account are those of another CA
 				a = api.CertificateAuthority{Directory: l.field("directory")}
@@ -97,7 +97,7 @@ func askImportCertificate(l *call) (*form, error) {
 				Help: "Paste them in PEM format, in any order."},
 			{Name: "password", Label: "Private key password", Kind: "password", Help: "Only needed if the key is encrypted."},
 		},
-		Command: "slipway certs import fullchain.pem privkey.pem",
+		Command: "slipway rack certs import fullchain.pem privkey.pem",
 		do: func() (outcome, error) {
 			c, err := l.rack.ImportCertificate(l, []byte(l.text("pem")), l.text("password"))
 			return said("Imported the certificate for "+strings.Join(c.Hosts, ", ")+".", err)
@@ -118,7 +118,7 @@ func (l *call) certificateForm(verb string) (*form, string, error) {
 	return &form{
 		Title: verb + " the certificate for " + strings.Join(c.Hosts, ", "), Label: verb, Basis: basis(c.From, c.Until),
 		Back: Path + "certificates", Tab: "certificates",
-		Command: fmt.Sprintf("slipway certs %s %s", strings.ToLower(verb), c.ID),
+		Command: fmt.Sprintf("slipway rack certs %s %s", strings.ToLower(verb), c.ID),
 	}, c.ID, nil
 }
 

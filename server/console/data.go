@@ -135,7 +135,7 @@ func (l *call) backup() (*api.Backup, error) {
 	return find(all, "backup", l.query("backup"), func(b *api.Backup) string { return string(b.ID) })
 }
 
-// downloadBackup sends the dump in a backup, as `slipway resources backups get` does.
+// downloadBackup sends the dump in a backup, as `slipway backups get` does.
 func downloadBackup(l *call, w http.ResponseWriter) error {
 	b, err := l.backup()
 	if err != nil {

@@ -42,7 +42,7 @@ func askAddDrain(l *call) (*form, error) {
 				Help: "One per line, as Name: value. Headers will not be shown again."},
 			{Name: "rack", Label: "Also forward the rack's own logs (servers, agents and routers)", Kind: "checkbox"},
 		},
-		Command: "slipway drains add URL",
+		Command: "slipway rack drains add URL",
 		do: func() (outcome, error) {
 			headers, err := pairs(l.text("headers"), ":")
 			d, target := api.Drain{}, api.DrainTarget{URL: l.field("url"), Headers: headers}
@@ -66,7 +66,7 @@ func askTestDrain(l *call) (*form, error) {
 	name := l.query("name")
 	return &form{
 		Title: "Test log drain " + name, Label: "Test", Back: Path + "drains", Tab: "drains",
-		Says: "Every node sends one test line to the log drain.", Command: "slipway drains test " + name,
+		Says: "Every node sends one test line to the log drain.", Command: "slipway rack drains test " + name,
 		do: func() (outcome, error) {
 			nodes, err := l.rack.TestDrain(l, name)
 			o := outcome{Title: "Test results for " + name,
@@ -93,7 +93,7 @@ func askRemoveDrain(l *call) (*form, error) {
 	return &form{
 		Title: "Remove log drain " + d.Name, Label: "Remove", Danger: true, Back: Path + "drains", Tab: "drains",
 		Says:    fmt.Sprintf("Logs will no longer be sent to %s, including lines that are still queued.", d.URL),
-		Command: "slipway drains remove " + d.Name, Basis: basis(d.URL, d.App, d.Created),
+		Command: "slipway rack drains remove " + d.Name, Basis: basis(d.URL, d.App, d.Created),
 		do: func() (outcome, error) { return said("Removed log drain "+d.Name+".", l.rack.RemoveDrain(l, d.Name)) },
 	}, nil
 }

@@ -50,7 +50,7 @@ func askChangePool(l *call) (*form, error) {
 		Fields: []field{{Name: "strategy", Label: "Place new processes on", Kind: "select", Value: string(p.Strategy),
 			Stored: true, Options: []option{{string(api.BinPack), "The fullest node that has capacity (binpack)"},
 				{string(api.EvenOut), "The emptiest node (spread)"}}}},
-		Command: fmt.Sprintf("slipway pools set %s --strategy STRATEGY", p.Name), Basis: basis(p.Pool, p.Growth),
+		Command: fmt.Sprintf("slipway rack pools set %s --strategy STRATEGY", p.Name), Basis: basis(p.Pool, p.Growth),
 	}
 	if g := p.Growth; g != nil {
 		f.Says += " The rack adds and removes machines automatically, within the limits below."

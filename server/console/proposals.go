@@ -36,7 +36,7 @@ func showProposal(l *call) (*page, error) {
 func (l *call) proposalForm(verb, label string) (api.Proposal, *form, error) {
 	p, err := l.rack.Proposal(l, l.app(), api.ProposalID(l.field("proposal")), true)
 	return p, &form{Title: fmt.Sprintf("%s: %s", label, p.Summary), Label: label, Tab: "proposals",
-		Back: l.at("proposals/" + string(p.ID)), Command: l.command("proposals %s %s", verb, p.ID)}, err
+		Back: l.at("proposals/" + string(p.ID)), Command: l.command("pipeline proposals %s %s", verb, p.ID)}, err
 }
 
 func askApprove(l *call) (*form, error) {
@@ -86,7 +86,7 @@ func askPromoteFrom(l *call) (*form, error) {
 	return &form{Title: "Promote to " + string(l.app()), Label: "Promote", Back: l.at("proposals"), Tab: "proposals",
 		Says: "This takes the images from the previous app in the pipeline and deploys them with this app's " +
 			"environment variables, once the change has passed this app's gates.",
-		Command: "slipway workflows run " + string(l.app()),
+		Command: "slipway pipeline workflows run " + string(l.app()),
 		do: func() (outcome, error) {
 			p, err := l.rack.PromoteFrom(l, l.app(), "", false)
 			return outcome{To: l.at("proposals/" + string(p.ID))}, err

@@ -162,7 +162,7 @@ func (l *call) ended(process api.ProcessID, code int, err error) ending {
 	}
 	if api.CodeOf(err) == api.CodeInvalid && api.HasReason(err, api.ReasonCannotRun) {
 		return ending{Says: fmt.Sprintf("This process's image has no shell. You can copy its files to your computer: "+
-			"slipway cp %s:/PATH . -a %s. To get a shell here, use a base image that includes one.", process, l.app())}
+			"slipway ps cp %s:/PATH . -a %s. To get a shell here, use a base image that includes one.", process, l.app())}
 	}
 	if err != nil || code > 128 { // something killed it: perhaps the end of its process, which is known a little later
 		ctx, cancel := context.WithTimeout(l, endMax)

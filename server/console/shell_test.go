@@ -162,7 +162,7 @@ func TestShellsEnd(t *testing.T) {
 	}{
 		{"pqckiqeowoa", "exit 0\r", ending{Says: "The shell exited with code 0."}},
 		{"pmoqgxmvayv", "", ending{Says: "This process's image has no shell. You can copy its files to your computer: " +
-			"slipway cp pmoqgxmvayv:/PATH . -a shop. To get a shell here, use a base image that includes one."}},
+			"slipway ps cp pmoqgxmvayv:/PATH . -a shop. To get a shell here, use a base image that includes one."}},
 		{"pendedended", "exit 137\r", ending{Says: "Process pendedended exited with code 137.",
 			Next: "/console/apps/shop/processes/pqckiqeowoa/shell"}},
 		{"pqckiqeowoa", strings.Repeat("x", 700_000), ending{Says: "The command is not reading what you typed or pasted."}},

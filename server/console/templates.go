@@ -31,7 +31,7 @@ func askNewTemplate(l *call) (*form, error) {
 	}
 	f := l.newAppForm(&form{
 		Title: "New app from " + t.Name, Says: t.Description, Label: "Install", Files: t.Files, Upload: true,
-		Command: "slipway templates install " + t.Name + " -a NAME", Basis: basis(t),
+		Command: "slipway apps templates install " + t.Name + " -a NAME", Basis: basis(t),
 		Fields: []field{
 			{Name: "updates", Label: "Check for new images every night, test them on a copy of the data, and propose the " +
 				"update", Kind: "checkbox"},

@@ -61,7 +61,7 @@ func askCreateToken(l *call) (*form, error) {
 	return &form{
 		Title: "Create a token", Label: "Create token", Back: Path + "tokens", Tab: "tokens",
 		Says:   "Create a separate token for each script or CI job. The token's secret is shown only once.",
-		Fields: tokenFields(api.RoleViewer, "2160h"), Command: "slipway tokens create NAME --role ROLE",
+		Fields: tokenFields(api.RoleViewer, "2160h"), Command: "slipway rack tokens create NAME --role ROLE",
 		do: func() (outcome, error) {
 			t, err := l.newToken()
 			if err != nil {
@@ -79,7 +79,7 @@ func askInvite(l *call) (*form, error) {
 		Title: "Invite a colleague", Label: "Create invitation link", Back: Path + "tokens", Tab: "tokens",
 		Says: "You get a single-use link to send to your colleague. It signs them in to the console and shows the " +
 			"command to log in with the CLI.",
-		Fields: tokenFields(api.RoleDeployer, ""), Command: "slipway tokens invite NAME --role ROLE",
+		Fields: tokenFields(api.RoleDeployer, ""), Command: "slipway rack tokens invite NAME --role ROLE",
 		do: func() (outcome, error) {
 			t, err := l.newToken()
 			if err != nil {
@@ -138,7 +138,7 @@ func askRemoveToken(l *call) (*form, error) {
 		Title: "Remove token " + t.Name, Label: "Remove", Danger: true, Back: Path + "tokens", Tab: "tokens",
 		Says: "The token stops working immediately, and browsers that signed in with it are signed out. This cannot be " +
 			"undone.",
-		Command: "slipway tokens remove " + t.Name,
+		Command: "slipway rack tokens remove " + t.Name,
 		do: func() (outcome, error) {
 			return said(fmt.Sprintf("Removed token %s.", t.Name), l.rack.DeleteToken(l, t.ID))
 		},

@@ -168,7 +168,7 @@ func (f *fakeRack) records() []api.VolumeStatus {
 			Backups: []api.VolumeBackup{{ID: "K9", Status: api.BackupProved, Created: f.ago(7 * time.Hour), Files: 12_840,
 				Size: 1800 * api.MiB}}},
 			Loss: sick(f, &api.Loss{Cause: "its data is on node node-3, which is down", Backup: "the last backup is 7 h old",
-				Next: []string{"slipway volumes restore web -a shop"}})},
+				Next: []string{"slipway backups restore web -a shop"}})},
 	}
 }
 

@@ -29,7 +29,7 @@ func TestTheAccountAtAWS(t *testing.T) {
 	r.Must(state.SetGrowth{Pool: "front", Growth: &growth})
 	err := s.RemoveAWS(t.Context(), &pb.RemoveAWSRequest{})
 	refused("with a pool", err, "pool front gets its machines from the Auto Scaling group slipway-front at AWS; "+
-		"choose another provider, or none: slipway pools set front --provider none")
+		"choose another provider, or none: slipway rack pools set front --provider none")
 	r.Must(state.SetGrowth{Pool: "front"})
 	if err := s.RemoveAWS(t.Context(), &pb.RemoveAWSRequest{}); err != nil {
 		t.Error(err)

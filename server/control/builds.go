@@ -116,7 +116,7 @@ func notesOf(v *state.View, r *pb.CreateBuildRequest) (notes []string) {
 	}
 	for i, note := range r.GetNotes() {
 		if i == notesMax {
-			return append(notes, "there are more notes; to read them all, run: slipway validate")
+			return append(notes, "there are more notes; to read them all, run: slipway apps validate")
 		}
 		notes = append(notes, fmt.Sprintf("%.1000s", note))
 	}

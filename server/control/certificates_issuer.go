@@ -27,7 +27,7 @@ var acmeDirectories = map[string]string{
 const certifierMax = 64 << 10
 
 func errNoACMECA(code api.Code) error {
-	return api.Errorf(code, "the rack requests no certificates; set an ACME CA with: slipway certs authority set")
+	return api.Errorf(code, "the rack requests no certificates; set an ACME CA with: slipway rack certs authority set")
 }
 
 // GetCertificateAuthority describes the CA that signs certificates for the domains of apps.

@@ -117,7 +117,7 @@ func progressOfProposal(p api.Proposal, waitForApproval bool) (deployProgress, e
 		}
 		if gate.Name == api.GateApproval && !waitForApproval {
 			return deployFailed(api.ReasonAwaitingApproval, p.ID, "nothing is deployed yet: proposal %s needs approval; "+
-				"set wait_for_approval to wait for it, or see: slipway proposals -a %s", p.ID, p.App)
+				"set wait_for_approval to wait for it, or see: slipway pipeline proposals -a %s", p.ID, p.App)
 		}
 		closed = append(closed, gate.Text)
 	}

@@ -72,7 +72,7 @@ func addressCommand(v *state.View, r *pb.PutAddressRequest) (state.Command, erro
 	}
 	if certificates.ProviderOf(v, address) == nil {
 		return nil, api.Errorf(api.CodeConflict,
-			"the rack has no DNS provider for %s; set one first: slipway certs dns set PROVIDER", address)
+			"the rack has no DNS provider for %s; set one first: slipway rack certs dns set PROVIDER", address)
 	}
 	ttl := time.Duration(ms) * time.Millisecond
 	return state.PutDNSName{Name: api.DNSName{Name: address, Pool: pool, TTL: ttl, Adopt: r.GetAdopt()}}, nil

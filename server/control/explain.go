@@ -79,7 +79,7 @@ func (q *Inspector) service(app, service string) (api.ServiceKey, error) {
 		k.Service = api.ServiceName(serviceName(q.View, a, service))
 		return k, err
 	}
-	return k, api.NotFoundSee("service", service, known, "slipway services -a "+app)
+	return k, api.NotFoundSee("service", service, known, "slipway ps services -a "+app)
 }
 
 // node finds a node by its ID, or by its name if only one has it.

@@ -91,7 +91,7 @@ func (s *Server) RemoveLoginRule(ctx context.Context, r *pb.LoginNameRequest) er
 func (s *Server) RemovePerson(ctx context.Context, r *pb.LoginNameRequest) error {
 	name := r.GetName()
 	if name == "" { // it would match every token that has no creator, such as the rack's first
-		return api.Errorf(api.CodeInvalid, "the name of the person to remove is empty; for a list, run: slipway logins")
+		return api.Errorf(api.CodeInvalid, "the name of the person to remove is empty; for a list, run: slipway rack logins")
 	}
 	if r.GetBlock() && (!tokenName.MatchString(name) || !strings.Contains(name, "@")) {
 		return api.Errorf(api.CodeInvalid, "%.80q is no e-mail address; only an address can be blocked", name)

@@ -163,7 +163,7 @@ func refusal(c *api.Call) string {
 		if c.FromApp == "" {
 			return "it may call no other app"
 		}
-		return fmt.Sprintf("%s may call no other app; an admin can change that: slipway network open %[1]s --outgoing", caller)
+		return fmt.Sprintf("%s may call no other app; an admin can change that: slipway apps network open %[1]s --outgoing", caller)
 	case isolation.ByTeam:
 		return fmt.Sprintf("the service belongs to a team, and %s is not in it; list it under allow of the service", caller)
 	case isolation.ByManifest:

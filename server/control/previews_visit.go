@@ -61,7 +61,7 @@ func (s *Server) VisitPreview(ctx context.Context, r *pb.VisitPreviewRequest) (*
 		page = &url.URL{}
 	}
 	if owner, ok := v.AddressOf(page.Hostname()); !ok || owner != a || a.Preview == nil {
-		return nil, api.Errorf(api.CodeInvalid, "%.200q is no address of a preview %s; see: slipway previews", r.GetUrl(),
+		return nil, api.Errorf(api.CodeInvalid, "%.200q is no address of a preview %s; see: slipway git previews", r.GetUrl(),
 			a.Name)
 	}
 	t := ticket{made: s.cfg.Now()}

@@ -151,7 +151,7 @@ func (s *Server) checkNoPreviews(name string) error {
 	v := s.cfg.Store.View()
 	for _, p := range v.Pulls(api.AppName(name)) {
 		if a, ok := v.Preview(p.App, p.Number); ok && !a.Deleting {
-			return api.Errorf(api.CodeConflict, "preview %s would go with its data; for that, run: slipway previews disable -a %s",
+			return api.Errorf(api.CodeConflict, "preview %s would go with its data; for that, run: slipway git previews disable -a %s",
 				a.Name, name)
 		}
 	}

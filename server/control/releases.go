@@ -95,7 +95,7 @@ func (s *Server) promote(
 	}
 	if active, ok := v.Release(a.Release); ok && release.Number < active.Number {
 		return nil, false, api.Errorf(api.CodeConflict,
-			"release %s (v%d) is older than the active release %s (v%d); to go back run: slipway releases rollback %s -a %s",
+			"release %s (v%d) is older than the active release %s (v%d); to go back run: slipway rollback %s -a %s",
 			release.ID, release.Number, active.ID, active.Number, release.ID, a.Name)
 	}
 	if err := s.releases.CheckLinks(v, a, release); err != nil {

@@ -70,7 +70,7 @@ func releaseService(r *api.Release, name string) (*api.ServiceSpec, error) {
 			return spec, nil
 		}
 	}
-	return nil, api.NotFoundSee("service", name, known, "slipway services -a "+string(r.App))
+	return nil, api.NotFoundSee("service", name, known, "slipway ps services -a "+string(r.App))
 }
 
 // serviceName returns the name that the processes of a service or a resource have; name itself if there is neither.

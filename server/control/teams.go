@@ -76,13 +76,13 @@ func findTeam(v *state.View, name api.TeamName) (*api.Team, error) {
 	for t := range v.Teams() {
 		known = append(known, string(t.Name))
 	}
-	return nil, api.NotFoundSee("team", string(name), known, "slipway teams")
+	return nil, api.NotFoundSee("team", string(name), known, "slipway rack teams")
 }
 
 // checkMember returns an error unless the caller has the role of the call for all apps of a team.
 func (s *Server) checkMember(ctx context.Context, v *state.View, team api.TeamName) error {
 	if t, limited := s.limitedToken(ctx, v); limited && !slices.Contains(t.Teams, team) {
-		return api.Errorf(api.CodeDenied, "token %q is not for team %.80q; see its teams: slipway teams", t.Name, team)
+		return api.Errorf(api.CodeDenied, "token %q is not for team %.80q; see its teams: slipway rack teams", t.Name, team)
 	}
 	return nil
 }
@@ -105,10 +105,10 @@ func (s *Server) teamFor(
 		team = t.Teams[0]
 	case asked == "" && !slices.Contains(t.Teams, usual):
 		return "", api.Errorf(api.CodeInvalid,
-			"token %q is for %d teams; name that of app %s with --team, see: slipway teams", t.Name, len(t.Teams), app)
+			"token %q is for %d teams; name that of app %s with --team, see: slipway rack teams", t.Name, len(t.Teams), app)
 	}
 	if !slices.Contains(t.Teams, team) {
-		return "", api.Errorf(api.CodeDenied, "token %q is not for team %.80q; see its teams: slipway teams", t.Name, team)
+		return "", api.Errorf(api.CodeDenied, "token %q is not for team %.80q; see its teams: slipway rack teams", t.Name, team)
 	}
 	if _, exists := v.App(app); !exists && spokenFor(v, t, app) {
 		return "", api.Errorf(api.CodeDenied, "others count on the name %q: a deleted app, a preview, a token or an "+

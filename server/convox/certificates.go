@@ -135,7 +135,7 @@ func renewCertificates(c *call) error {
 		return !ofApp || !r.Automatic || r.Until.IsZero()
 	})
 	if err == nil && len(list) == 0 {
-		err = api.Errorf(api.CodeNotFound, "the rack has requested no certificate for app %s; see: slipway certs", id)
+		err = api.Errorf(api.CodeNotFound, "the rack has requested no certificate for app %s; see: slipway rack certs", id)
 	}
 	for i := 0; i < len(list) && err == nil; i++ {
 		err = c.rack.RenewCertificate(c, list[i].ID)
@@ -160,7 +160,7 @@ func setLetsEncrypt(c *call) error {
 		} else {
 			_, err = c.rack.ChangeDNSProvider(c, change.Name, change.Domains, change.Variables)
 			if change.Variables["AWS_ASSUME_ROLE_ARN"] != "" && api.CodeOf(err) == api.CodeInvalid {
-				err = api.Errorf(api.CodeInvalid, "%w; for the keys that take the role, use: slipway certs dns set route53 FILE",
+				err = api.Errorf(api.CodeInvalid, "%w; for the keys that take the role, use: slipway rack certs dns set route53 FILE",
 					err)
 			}
 		}

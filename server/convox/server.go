@@ -126,7 +126,7 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request, rt *route, id string
 	_, secret, ok := r.BasicAuth()
 	if !ok || secret == "" {
 		return &shapes.StatusError{Status: http.StatusUnauthorized,
-			Message: "the request carries no token; set RACK_URL to https://convox:TOKEN@HOST:PORT, with a token of: slipway tokens create"}
+			Message: "the request carries no token; set RACK_URL to https://convox:TOKEN@HOST:PORT, with a token of: slipway rack tokens create"}
 	}
 	c := &call{
 		Context: r.Context(), w: w, r: r, id: id, sources: a.cfg.Sources, now: a.cfg.Now, log: a.cfg.Log,

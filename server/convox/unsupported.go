@@ -35,7 +35,7 @@ func unsupportedRoutes() []route {
 		}},
 		{"upgrade the rack with its packages (docs/rack/upgrade.md); it has no parameters",
 			[][2]string{{"PUT", "/system"}, {"GET", "/system/releases"}}},
-		{"to revoke a token, use: slipway tokens delete", [][2]string{{"PUT", "/system/jwt/rotate"}}},
+		{"to revoke a token, use: slipway rack tokens delete", [][2]string{{"PUT", "/system/jwt/rotate"}}},
 		{"you cannot add events; to read those of the rack, use: slipway events", [][2]string{{"POST", "/events"}}},
 		{"Slipway has no SSH; log in as you usually do",
 			[][2]string{{socketMethod, "/instances/{id}/shell"}, {"POST", "/instances/keyroll"}}},

@@ -7,7 +7,8 @@ import (
 	"slipway/api"
 )
 
-// confineTest keeps a process of `slipway test` from sending mail, and from the app's files unless the test is live.
+// confineTest keeps a process of `slipway builds test` from sending mail, and from the app's files unless the test
+// is live.
 func (o *origin) confineTest(a *api.Assignment) error {
 	if o.p.Kind != api.KindRun || a.Spec.Resource != "" {
 		return nil

@@ -370,6 +370,6 @@ func (f *collection) warnDropped(s history.Series) {
 		return spans.Contain(at) && !at.Before(f.query.From) && !at.After(f.query.To)
 	}) {
 		f.warnings.Add(fmt.Errorf("series of app %s are missing: a node had no room for more in that hour, or its team "+
-			"had none; use fewer values in labels, and see: slipway teams", label(s.Labels, "app")))
+			"had none; use fewer values in labels, and see: slipway rack teams", label(s.Labels, "app")))
 	}
 }

@@ -92,7 +92,7 @@ func (rn *Runner) proposedRelease(
 		r, err = rn.cfg.Releases.RolledBack(v, a, r, p.Change.CodeOnly, ids.Release(), p.Author)
 	} else if active, ok := v.Release(a.Release); ok && r.Number < active.Number {
 		err = api.Errorf(api.CodeConflict,
-			"release %s (v%d) is older than the active one; to go back run: slipway propose rollback %[1]s -a %[3]s",
+			"release %s (v%d) is older than the active one; to go back run: slipway pipeline propose rollback %[1]s -a %[3]s",
 			r.ID, r.Number, a.Name)
 	}
 	return r, nil, err
@@ -145,7 +145,7 @@ func planRestore(v *state.View, a *api.App, id api.BackupID, ids *api.IDs, cmd *
 		}
 	}
 	return api.Errorf(api.CodeNotFound,
-		"app %s has no backup with the ID %.80q that can be restored; see: slipway resources backups -a %[1]s", a.Name, id)
+		"app %s has no backup with the ID %.80q that can be restored; see: slipway backups -a %[1]s", a.Name, id)
 }
 
 // Describe gives a new proposal its summary, its difference and its what-if. What does not depend on the values of

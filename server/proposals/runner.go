@@ -135,7 +135,7 @@ func (rn *Runner) nextStep(v *state.View, p *state.Proposal) gateWork {
 	}
 	if b, err := v.AppBackup(a.Name, string(p.Backup)); err != nil || b.Status != api.BackupRunning {
 		return command(state.EndProposal{Proposal: p.Key(), Status: api.ProposalFailed,
-			Cause: fmt.Sprintf("backup %s has failed; see: slipway apps backups %s", p.Backup, a.Name)})
+			Cause: fmt.Sprintf("backup %s has failed; see: slipway backups -a %s", p.Backup, a.Name)})
 	}
 	return nil
 }

@@ -127,7 +127,7 @@ func (mk *Maker) checkPreviewData(v *state.View, r *api.Release, secrets api.Rel
 		return err
 	}
 	return api.Errorf(api.CodeConflict, "the preview could write to the data of %s through %s in its manifest; use a "+
-		"variable there, and set it for previews: slipway previews enable NAME=VALUE -a %[1]s", original.App, copies.Settings(routes))
+		"variable there, and set it for previews: slipway git previews enable NAME=VALUE -a %[1]s", original.App, copies.Settings(routes))
 }
 
 // CheckTestData refuses an isolated test that could write to its app's data.

@@ -78,7 +78,7 @@ func FindBuild(v *state.View, a *api.App, id string) (*api.Build, error) {
 		known = append(known, string(b.ID))
 	}
 	if id == "" {
-		return nil, api.Errorf(api.CodeNotFound, "app %q has no builds; make one with: slipway build -a %s", a.Name, a.Name)
+		return nil, api.Errorf(api.CodeNotFound, "app %q has no builds; make one with: slipway builds create -a %s", a.Name, a.Name)
 	}
 	return nil, api.NotFoundSee("build", id, known, "slipway builds -a "+string(a.Name))
 }

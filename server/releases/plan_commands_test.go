@@ -270,7 +270,7 @@ func TestPlanOfARollbackNamesTheMigrationThatItCrosses(t *testing.T) {
 	for i, want := range [][]string{
 		{"v2 and 2 more ran migrations, which a rollback does not undo"},
 		{"v3 and 1 more ran migrations, which a rollback does not undo; to go back to the earlier data, without what was " +
-			"written since, run: slipway resources restore db --before-release v3 -a shop"},
+			"written since, run: slipway backups restore db --before-release v3 -a shop"},
 		{"v4 ran a migration, which a rollback does not undo"},
 		nil,
 	} {

@@ -50,7 +50,7 @@ func (mk *Maker) RolledBack(
 	active, ok := v.Release(a.Release)
 	if !ok {
 		return nil, api.Errorf(api.CodeConflict,
-			"app %q has no active release whose variables could stay; run: slipway releases rollback v%d -a %s",
+			"app %q has no active release whose variables could stay; run: slipway rollback v%d -a %s",
 			a.Name, old.Number, a.Name)
 	}
 	env, err := mk.Env(active)

@@ -33,7 +33,7 @@ func TestAReleaseIsReadOnce(t *testing.T) {
 	}
 }
 
-// TestTheNotesOfAReleaseHaveAllWarnings: users of the Convox CLI and of git never run slipway validate.
+// TestTheNotesOfAReleaseHaveAllWarnings: users of the Convox CLI and of git never run slipway apps validate.
 func TestTheNotesOfAReleaseHaveAllWarnings(t *testing.T) {
 	const text = `services: {web: {image: x, volumes: ["a:/a"], scale: 2}, job: {image: x, volumes: ["a:/a"], tags: {}}}`
 	m, err := manifest.Load(text, manifest.Options{})

@@ -88,5 +88,5 @@ const workedAfter = time.Minute
 
 // RestoreCommand returns the command line that restores a backup of a record.
 func RestoreCommand(v *state.View, r *api.VolumeRecord, b *api.VolumeBackup) string {
-	return fmt.Sprintf("slipway volumes restore %s %s -a %s", v.VolumeName(r), b.ID, r.App)
+	return fmt.Sprintf("slipway backups restore %s %s -a %s", v.BackupName(r), b.ID, r.App)
 }

@@ -50,7 +50,7 @@ func (s *search) blameDatabaseDisk(t *api.Trouble, r *api.VolumeRecord) {
 func (s *search) archiveTrouble(r *api.VolumeRecord) (t api.Trouble, found bool) {
 	a, name := r.Archive, r.Name()
 	t = api.Trouble{Kind: api.TroubleArchive, App: r.App, Object: name,
-		Next: []string{command(r.App, "resources", "backup", name, "--base")}}
+		Next: []string{command(r.App, "backups", "create", s.v.BackupName(r), "--base")}}
 	switch {
 	case a.Stalled != nil && s.Now.Sub(a.Stalled.Since) >= stallGrace:
 		t.State, t.Since, t.Urgent = "stalled", a.Stalled.Since, true

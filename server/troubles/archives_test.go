@@ -26,7 +26,7 @@ func TestArchives(t *testing.T) {
 	r.do("run 61s")
 	r.says(r.want("archive/shop/db stalled")[0], "the disk is full", "keeps up to 1 GiB of WAL", "history: 0")
 	r.noteArchive(api.Archive{BaseFailed: &api.Setback{Since: r.Now(), Message: "it has a tablespace"}})
-	r.says(r.want("archive/shop/db failed")[0], "it has a tablespace", "slipway resources backup db --base -a shop")
+	r.says(r.want("archive/shop/db failed")[0], "it has a tablespace", "slipway backups create db --base -a shop")
 	r.noteArchive(api.Archive{Base: &api.BaseBackup{ID: "K2", Status: api.BackupDamaged, Message: "a bad page"}})
 	r.says(r.want("archive/shop/db damaged")[0], "base backup K2: a bad page")
 	r.noteArchive(api.Archive{Shortened: r.Now(), Size: api.GiB})
@@ -38,7 +38,7 @@ func TestArchives(t *testing.T) {
 
 	r.do("down n1", "run 3m")
 	lost := r.want("node/n1 away", "database/shop/db down < volume/shop/db", "volume/shop/db away < node/n1")[2]
-	r.says(lost, "the archive has all commits up to", "slipway resources restore db -a shop")
+	r.says(lost, "the archive has all commits up to", "slipway backups restore db -a shop")
 }
 
 // TestAHookWaitsForItsRestorePoint: but not for ever, and a point that comes after the hook is refused.

@@ -86,7 +86,7 @@ func (s *search) resourcesAtAWS(app api.AppName) {
 			t.State, t.Summary = "differs", fmt.Sprintf("%s does not match the manifest", r.Name)
 		}
 		if app == "" {
-			t.Next = []string{command("", "aws")}
+			t.Next = []string{command("", "rack", "aws")}
 		}
 		s.add(t)
 	}

@@ -20,7 +20,7 @@ func (s *search) backups(a *api.App) {
 		last, good := lastBackups(all, s.Now)
 		refused := s.refusedByBucket(last, all)
 		t := api.Trouble{Kind: api.TroubleBackup, App: a.Name, Object: name,
-			Next: []string{command(a.Name, "resources", "backups"), command(a.Name, "resources", "backup", name)}}
+			Next: []string{command(a.Name, "backups"), command(a.Name, "backups", "create", name)}}
 		deadline := s.backupDeadline(a, k, proved)
 		late := s.Now.After(deadline) || state.FromFuture(proved, s.Now)
 		switch {

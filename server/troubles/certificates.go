@@ -174,20 +174,20 @@ func (s *search) certificate(app api.AppName, host string) {
 	if refused && s.Now.Before(request.Next) {
 		t.Evidence = append(t.Evidence, "next attempt at "+stamp(request.Next))
 	}
-	t.Next = []string{command("", "certs")}
+	t.Next = []string{command("", "rack", "certs")}
 	if app != "" {
 		t.Next = []string{command(app, "domains")} // for which the caller need not be an admin
 	}
 	switch {
 	case requested && hasCA:
 		t.Advice = "After fixing the cause, an admin can retry immediately: " +
-			command("", "certs", "renew", request.ID)
+			command("", "rack", "certs", "renew", request.ID)
 	case c.Automatic:
 		t.Advice = "No certificate authority (CA) is configured. " +
-			"An admin can set one: " + command("", "certs", "authority", "set")
+			"An admin can set one: " + command("", "rack", "certs", "authority", "set")
 	default:
 		t.Advice = "The rack does not renew imported certificates. An admin can import a new one: " +
-			"slipway certs import FILE"
+			"slipway rack certs import FILE"
 	}
 	s.add(t)
 }

@@ -42,7 +42,7 @@ func (s *search) waitingPreviews() {
 	t := s.waitingTrouble(waits[0])
 	t.Object, t.Summary = "previews", "previews are waiting for their certificates"
 	t.Evidence = append(t.Evidence, "no trusted certificate for "+strings.Join(hosts, ", "))
-	t.Next = []string{command("", "certs")}
+	t.Next = []string{command("", "rack", "certs")}
 	s.add(t)
 }
 
@@ -74,7 +74,7 @@ func (s *search) stuckCertificates(a *api.App) []api.CertificateWait {
 // waitingTrouble says why a certificate has not come, and what an admin can do.
 func (s *search) waitingTrouble(w api.CertificateWait) api.Trouble {
 	t := api.Trouble{Kind: api.TroubleCertificate, State: "waiting", Evidence: []string{w.Problem}}
-	renew := command("", "certs", "renew", w.ID)
+	renew := command("", "rack", "certs", "renew", w.ID)
 	t.Advice = "After fixing the cause, an admin can retry immediately: " + renew
 	if w.Until.IsZero() {
 		return t
@@ -87,7 +87,7 @@ func (s *search) waitingTrouble(w api.CertificateWait) api.Trouble {
 	}
 	t.Advice = "An admin can order it now: " + renew
 	if certificates.ProviderOf(s.v, s.v.Rack().Domain) == nil {
-		t.Advice += ". With a DNS provider, one wildcard certificate covers new apps: slipway certs dns set PROVIDER FILE"
+		t.Advice += ". With a DNS provider, one wildcard certificate covers new apps: slipway rack certs dns set PROVIDER FILE"
 	}
 	return t
 }

@@ -18,8 +18,8 @@ func TestAnAddressWaitsForItsCertificate(t *testing.T) {
 		other := fmt.Sprintf("gone%d.rack.test", i)
 		r.apply(state.PutOrder{Host: other}, certificate(r, other, other))
 	}
-	r.says(r.want("certificate/shop/" + address + " waiting")[0], "rate limits", "slipway certs renew "+address,
-		"slipway certs dns set")
+	r.says(r.want("certificate/shop/" + address + " waiting")[0], "rate limits", "slipway rack certs renew "+address,
+		"slipway rack certs dns set")
 	r.skip(7 * day)
 	r.want()
 	r.apply(state.FailCertificate{Host: address, Problem: "it has no DNS record"})

@@ -27,7 +27,7 @@ func (s *search) channelsOf(owner api.ChannelKey) {
 		if c.Problem == "" || s.Now.Sub(c.Failing) < channelGrace {
 			continue
 		}
-		again := command(app, "alerts", "add", "URL", "--name", c.Name, "--kind", string(c.Kind))
+		again := command(app, "rack", "alerts", "add", "URL", "--name", c.Name, "--kind", string(c.Kind))
 		if c.Team != "" {
 			again += " --team " + string(c.Team)
 		}

@@ -60,7 +60,7 @@ func (s *search) oversizedVolumes(a *api.App) {
 }
 
 func storageTrouble(spec *api.ServiceSpec, v oversized) api.Trouble {
-	name, next := string(v.Service), command("", "apps", "volumes", string(v.App))
+	name, next := string(v.Service), command("", "volumes", "sizes", string(v.App))
 	if spec.Resource != "" {
 		name = string(v.Service.Resource())
 		next = command(v.App, "resources", "info", name)

@@ -74,7 +74,7 @@ func (s *search) drainsOf(app api.AppName) {
 			continue
 		}
 		t := api.Trouble{Kind: api.TroubleDrain, App: app, Object: d.Name,
-			Next: []string{command("", "drains"), command("", "drains", "test", d.Name)}}
+			Next: []string{command("", "rack", "drains"), command("", "rack", "drains", "test", d.Name)}}
 		problem, nodes, dropping := "", []string{}, d.Lost > 0 && s.Now.Sub(d.LastDrop) < dropAge
 		for _, n := range d.Nodes {
 			// If nothing waits, the problem is why the last lines were dropped. It stays until the next line is sent.

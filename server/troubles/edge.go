@@ -12,7 +12,7 @@ import (
 func (s *search) addresses() {
 	add := func(pool api.PoolName, address, summary, problem string, urgent bool) {
 		s.add(api.Trouble{Kind: api.TroublePool, Object: fmt.Sprintf("%s/%s", pool, address), State: "failed",
-			Summary: summary, Urgent: urgent, Evidence: []string{problem}, Next: []string{command("", "addresses")}})
+			Summary: summary, Urgent: urgent, Evidence: []string{problem}, Next: []string{command("", "rack", "addresses")}})
 	}
 	for f := range s.v.AllFloating() {
 		switch status := edge.Status(s.v, f); {

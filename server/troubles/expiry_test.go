@@ -79,7 +79,7 @@ func TestOnlyLongLivedTokensInUseAreWarnedOf(t *testing.T) {
 	r.want()
 	r.skip(14 * day)
 	r.says(r.want("login/token-ann expiring", "login/token-ci-20250101 expiring")[1],
-		"slipway tokens create ci-20260116 --role deployer --app shop --expires 90d", "slipway tokens remove ci-20250101")
+		"slipway rack tokens create ci-20260116 --role deployer --app shop --expires 90d", "slipway rack tokens remove ci-20250101")
 	r.skip(2 * day)
 	r.want("login/token-ann expired", "login/token-ci-20250101 expired")
 	r.skip(3 * day)
@@ -92,5 +92,5 @@ func TestTheImportedCertificateOfAnAddedDomainExpires(t *testing.T) {
 		certificate(r, "imported:a", host))
 	r.want()
 	r.skip(77 * day)
-	r.says(r.want("certificate/shop/" + host + " expiring")[0], "slipway certs import")
+	r.says(r.want("certificate/shop/" + host + " expiring")[0], "slipway rack certs import")
 }

@@ -37,7 +37,7 @@ func (s *search) tokens() {
 		t.Kind, t.Object, t.Reason, t.Urgent = api.TroubleLogin, "token-"+token.Name, ReasonTokenExpires, false
 		t.Next = []string{replaceToken(token)}
 		t.Advice = "Create a new token and put it wherever this one is used. Then remove the old one: " +
-			command("", "tokens", "remove", token.Name)
+			command("", "rack", "tokens", "remove", token.Name)
 		s.add(t)
 	}
 }
@@ -88,5 +88,5 @@ func replaceToken(token *state.Token) string {
 	}
 	days := token.Expires.Sub(token.Created).Hours() / 24
 	words = append(words, "--expires", fmt.Sprintf("%.0fd", days))
-	return command("", "tokens", "create", name, "--role", token.Role) + arguments(words)
+	return command("", "rack", "tokens", "create", name, "--role", token.Role) + arguments(words)
 }

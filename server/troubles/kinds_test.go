@@ -231,7 +231,7 @@ func TestBadOrLateBackup(t *testing.T) {
 	r.want()
 	for _, status := range []api.BackupStatus{api.BackupFailed, api.BackupDamaged, api.BackupUntried} {
 		backup(status, "table orders differs")
-		r.says(r.want("backup/shop/db " + string(status))[0], "table orders differs", "slipway resources backup db -a shop")
+		r.says(r.want("backup/shop/db " + string(status))[0], "table orders differs", "slipway backups create db -a shop")
 		backup(api.BackupProved, "")
 		r.want()
 	}
@@ -316,7 +316,7 @@ func TestCertificateIsNotRenewed(t *testing.T) {
 	r.skip(time.Hour) // and no attempt has left a record
 	r.want("certificate/shop/" + host + " late")
 	r.apply(state.FailCertificate{Host: host, Problem: "the CA answers 503"})
-	r.says(r.want("certificate/shop/" + host + " late")[0], "answers 503", "slipway certs renew "+host)
+	r.says(r.want("certificate/shop/" + host + " late")[0], "answers 503", "slipway rack certs renew "+host)
 	r.skip(30 * day)
 	r.says(r.want("certificate/shop/" + host + " expired")[0], "has expired", "is valid until 2026-04-01")
 	if list := troubles.Expiries(r.State.View(), r.Now()); len(list) != 1 || list[0].Until.After(r.Now()) {
@@ -358,7 +358,7 @@ func TestDrainDropsLines(t *testing.T) {
 	report(api.DrainCounts{Dropped: 50}) // before this leader
 	r.want()
 	report(api.DrainCounts{Dropped: 50, Waiting: 80, Problem: "connection refused"})
-	r.says(r.want("drain/logs failed")[0], "on n1: connection refused", "slipway drains test logs")
+	r.says(r.want("drain/logs failed")[0], "on n1: connection refused", "slipway rack drains test logs")
 	report() // the node does not answer
 	report(api.DrainCounts{Dropped: 57})
 	report(api.DrainCounts{Dropped: 2}) // its agent has started again
@@ -395,7 +395,7 @@ func TestAWSRefuses(t *testing.T) {
 	r.want("aws/shop/shop-db gone", "aws/shop/variables refused")
 	r.apply(state.NoteResource{ID: "shop-db", State: "available", Problem: "deletion protection is on"})
 	r.do("delete", "run 30s")
-	r.says(r.want("aws/shop-db refused")[0], "slipway aws")
+	r.says(r.want("aws/shop-db refused")[0], "slipway rack aws")
 }
 
 func TestProviderFails(t *testing.T) {

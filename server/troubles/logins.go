@@ -27,11 +27,11 @@ func (s *search) logins() {
 		Kind: api.TroubleLogin, Object: "provider", State: "away", Since: s.Login.Since,
 		Summary: "the login provider is not renewing logins", Evidence: []string{p.Issuer + ": " + s.Login.Problem},
 		Advice: "Logins expire twelve hours after the provider's last response. Static tokens keep working.",
-		Next:   []string{command("", "logins")},
+		Next:   []string{command("", "rack", "logins")},
 	}
 	if s.Login.Refused {
 		t.State, t.Summary = "refused", "the login provider rejects the rack's credentials, so nobody can log in"
-		t.Next = append(t.Next, command("", "logins", "provider"))
+		t.Next = append(t.Next, command("", "rack", "logins", "provider"))
 		t.Advice = "The client secret may have expired. Log in with a static token, and configure the provider again " +
 			"with a new secret and all the flags that it had. " + t.Advice
 	}

@@ -37,8 +37,8 @@ func (s *search) heldOperation(op *api.Operation, object string) bool {
 	s.add(api.Trouble{
 		Kind: api.TroubleOperation, App: op.App, Object: object, State: "waiting", Since: op.Created,
 		Summary: fmt.Sprintf("the %s of %s is blocked", op.Kind, object), Evidence: []string{op.WaitsFor.Text},
-		Next:   []string{command(op.App, "operations")},
-		Advice: "To cancel it: " + command(op.App, "operations", "cancel", string(op.ID)),
+		Next:   []string{command(op.App, "apps", "operations")},
+		Advice: "To cancel it: " + command(op.App, "apps", "operations", "cancel", string(op.ID)),
 	})
 	return true
 }

@@ -39,7 +39,7 @@ func (s *search) pools() {
 	for _, pool := range slices.Sorted(maps.Keys(problems)) {
 		s.add(api.Trouble{
 			Kind: api.TroublePool, Object: string(pool), State: "failed", Evidence: problems[pool],
-			Summary: fmt.Sprintf("the provider for pool %s is failing", pool), Next: []string{command("", "pools")},
+			Summary: fmt.Sprintf("the provider for pool %s is failing", pool), Next: []string{command("", "rack", "pools")},
 		})
 	}
 }

@@ -25,7 +25,8 @@ func (s *search) requestsTrouble(a *api.App, f FailingRoute) api.Trouble {
 	service := string(f.service)
 	t := api.Trouble{
 		Kind: api.TroubleRequests, App: a.Name, Object: service, Route: f.route, State: "failing", Urgent: f.regressed,
-		Since: f.since, Cause: s.causeOfFailing(a.Name, service), Next: []string{command(a.Name, "requests", service)},
+		Since: f.since, Cause: s.causeOfFailing(a.Name, service),
+		Next: []string{command(a.Name, "apps", "requests", service)},
 		Evidence: []string{fmt.Sprintf(
 			"%.0f of %.0f such requests to %s failed; errors from the app: %.0f, from the router: %.0f",
 			f.count.failed(), f.count.total, service, f.count.byApp, f.count.byRouter)},

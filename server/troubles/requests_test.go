@@ -237,5 +237,5 @@ func TestFailuresAfterARollbackPointToTheMigration(t *testing.T) {
 	}})
 	r.do("run 40s")
 	r.serve(45*time.Second, checkouts(2))
-	r.says(r.want(checkoutFails)[0], "v18 ran a migration", "slipway resources restore db --before-release v18 -a shop")
+	r.says(r.want(checkoutFails)[0], "v18 ran a migration", "slipway backups restore db --before-release v18 -a shop")
 }

@@ -127,7 +127,7 @@ func (s *search) serviceTrouble(a *api.App, spec *api.ServiceSpec) (t api.Troubl
 		t.Next = append(t.Next, logsOf(culprit))
 	}
 	if l == nil && x.record.Waiting != "" && !x.broke() {
-		t.Next = append(t.Next, command(a.Name, "explain", string(spec.Name)))
+		t.Next = append(t.Next, command(a.Name, "nodes", "explain", string(spec.Name)))
 	}
 	s.blameImage(&t, x)
 	s.blameUpgrade(&t, api.ServiceKey{App: a.Name, Service: spec.Name})

@@ -143,7 +143,7 @@ func TestUnhealthyCopy(t *testing.T) {
 
 func TestNoRoom(t *testing.T) {
 	r := newRack(t, "node n1", "release v1 web=1 mem=3000", "promote v1", "run 20s", "scale web=2", "run 1s")
-	r.says(r.want("service/shop/web degraded")[0], "1 of 2", "memory", "slipway explain web -a shop")
+	r.says(r.want("service/shop/web degraded")[0], "1 of 2", "memory", "slipway nodes explain web -a shop")
 	r.do("node n2", "run 5s")
 	r.want()
 }

@@ -75,7 +75,7 @@ func (s *search) forgottenRoles(r *api.VolumeRecord, f *state.Forgotten) {
 	if f.Newest == nil {
 		t.Advice = "Start the nodes that are down. If the newest primary is gone for good, the restore command tells " +
 			"you what you would lose."
-		t.Next = []string{"slipway nodes", command(r.App, "resources", "restore", r.Name(), "--latest")}
+		t.Next = []string{"slipway nodes", command(r.App, "backups", "restore", s.v.BackupName(r), "--latest")}
 	}
 	for _, g := range r.All() {
 		isCopy := g.Number == r.Current.Number || r.Standby(g.Number) != nil

@@ -20,7 +20,7 @@ func (s *search) volumeBackups(a *api.App) {
 			since, newest = good.Created, newestProved(good.ID, good.Created)
 		}
 		t := api.Trouble{Kind: api.TroubleBackup, App: a.Name, Object: name,
-			Next: []string{command(a.Name, "volumes", "backups"), command(a.Name, "volumes", "backup", name)}}
+			Next: []string{command(a.Name, "backups"), command(a.Name, "backups", "create", s.v.BackupName(r))}}
 		what := "volume backup of " + r.Name()
 		deadline := s.volumeDeadline(r, since)
 		late := s.Now.After(deadline) || state.FromFuture(since, s.Now)

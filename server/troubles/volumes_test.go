@@ -37,18 +37,18 @@ func TestDataOnALostNode(t *testing.T) {
 	r := withData(t)
 	r.do("down n1", "run 3m")
 	r.want("node/n1 away", "database/shop/db down < volume/shop/db", "volume/shop/db away < node/n1")
-	r.next("volume/shop/db", "slipway nodes remove n1", "slipway resources restore db -a shop")
+	r.next("volume/shop/db", "slipway nodes remove n1", "slipway backups restore db -a shop")
 	r.apply(state.RemoveNode{Node: "n1"})
 	r.do("run 1s")
 	r.want("database/shop/db down < volume/shop/db", "volume/shop/db lost")
-	r.next("volume/shop/db", "slipway resources restore db -a shop")
+	r.next("volume/shop/db", "slipway backups restore db -a shop")
 
 	key := api.ServiceKey{App: "shop", Service: "resource-db"}
 	r.apply(state.BeginRestore{Key: key, Backup: "K1", Suffix: "x"})
 	r.next("volume/shop/db", "slipway volumes -a shop")
 	id := r.State.View().VolumesOf(key)[0].ID
 	r.apply(state.EndRestore{App: "shop", Volume: id, Generation: 2, Failure: "no room"})
-	r.says(r.find()[1], "the restore of K1 has failed: no room", "slipway resources restore db -a shop")
+	r.says(r.find()[1], "the restore of K1 has failed: no room", "slipway backups restore db -a shop")
 	r.apply(state.GiveUpVolume{App: "shop", Volume: id, Suffix: "y"})
 	r.do("run 20s")
 	r.want()
@@ -62,7 +62,7 @@ func TestDataThatTheirNodeDoesNotFind(t *testing.T) {
 		p.ID: {State: api.StateFailed, Finished: r.Now(), Message: "volume data " + api.VolumeMissing},
 	}))
 	r.want("database/shop/db down < volume/shop/db", "volume/shop/db missing")
-	r.next("volume/shop/db", "slipway resources restore db -a shop")
+	r.next("volume/shop/db", "slipway backups restore db -a shop")
 	r.do("run 30s") // the next copy finds them
 	r.want()
 }
@@ -74,10 +74,10 @@ func TestRolesThatTheServersHaveForgotten(t *testing.T) {
 	}
 	r.apply(state.AddStandby{Database: database(), Node: "n2", Suffix: "x"})
 	r.apply(state.NoteStandby{Database: database(), Problem: api.ProblemForgotten})
-	r.next("standby/shop/db", "slipway nodes", "slipway resources restore db --latest -a shop")
+	r.next("standby/shop/db", "slipway nodes", "slipway backups restore db --latest -a shop")
 	r.apply(state.NoteStandby{Database: database(), Standby: 2, Problem: api.ProblemNewest})
 	r.says(r.want("standby/shop/db forgotten")[0], "node n2 has the newest data", "clients are connecting to node n1")
-	r.next("standby/shop/db", "slipway volumes revert db --generation 2 -a shop")
+	r.next("standby/shop/db", "slipway backups undo db --generation 2 -a shop")
 }
 
 func TestAStandbyOnAFullDisk(t *testing.T) {

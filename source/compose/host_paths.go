@@ -109,7 +109,7 @@ func (c *converter) howToBring(p *hostPath) string {
 	if rest, ok := strings.CutPrefix(p.host, "~/"); ok {
 		from = "~/" + shellWord(rest+"/")
 	}
-	return "If you have files for it on another machine, deploy and run there: slipway cp " + from + " " +
+	return "If you have files for it on another machine, deploy and run there: slipway ps cp " + from + " " +
 		shellWord(c.names[p.writer]+":"+path.Clean(p.writes)) + " -a " + cmp.Or(c.options.App, "APP")
 }
 

@@ -29,7 +29,7 @@ func TestAMissingDirectoryOfTheHostBecomesAVolume(t *testing.T) {
 	contains(t, d.Manifest, "opt-no-such-app-core:/opt/core", "My-Pictures:/photos", "Empty:/empty")
 	contains(t, strings.Join(d.Warnings, "\n"),
 		"compose.yaml:4: /opt/no-such-app/core becomes the volume opt-no-such-app-core, which starts EMPTY on the rack",
-		"slipway cp /opt/no-such-app/core/ web:/opt/core -a shop", "slipway cp ~/'My Pictures/' web:/photos -a shop")
+		"slipway ps cp /opt/no-such-app/core/ web:/opt/core -a shop", "slipway ps cp ~/'My Pictures/' web:/photos -a shop")
 	d.says(t, d.Warnings...)
 	equal(t, len(d.Data), 0)
 }
@@ -62,7 +62,7 @@ func TestServicesShareADirectoryOfTheHost(t *testing.T) {
 	home := newHome(t, "")
 	d := deploy(t, mounting(t, "~/app:/in:ro, ~/app/a/b:/b:ro, ~/app-2:/other", "~/app/:/out, "+home+"/app/c:/c"))
 	contains(t, d.Manifest, "app:/in:ro", "app:/out", "app/a/b:/b:ro", "app/c:/c", "app-2:/other")
-	d.says(t, "slipway cp ~/app/ worker:/out") // web cannot write there
+	d.says(t, "slipway ps cp ~/app/ worker:/out") // web cannot write there
 	web, worker := d.service(t, "web").Spec, d.service(t, "worker").Spec
 	equal(t, [][]string{web.SharedVolumes(), worker.SharedVolumes()}, [][]string{{"app", "app-2"}, {"app"}})
 

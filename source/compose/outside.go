@@ -31,7 +31,7 @@ func (c *converter) closeToOthers() {
 		}
 	}
 	if !c.memory.Closed && !told && len(private) > 0 {
-		c.warn(place{}, "other apps can call %s, which Docker would not allow. See who does with slipway network, and then "+
+		c.warn(place{}, "other apps can call %s, which Docker would not allow. See who does with slipway apps network, and then "+
 			"add %s: {open: false} at the top of the file; or true, to keep it so", list(private), extension)
 	}
 }

@@ -172,7 +172,7 @@ func (c *converter) noteVolume(at place, p *hostPath, hasFiles bool) {
 	case p.empty:
 		c.note(at, "%s has no files, and no service writes to it", p.key())
 	case hasFiles:
-		c.warn(at, "%s becomes the volume %s, and its files are NOT sent. To bring them, deploy and run: slipway cp %s %s",
+		c.warn(at, "%s becomes the volume %s, and its files are NOT sent. To bring them, deploy and run: slipway ps cp %s %s",
 			p.key(), p.volume, shellWord(p.key()), shellWord(c.names[cmp.Or(p.writer, p.service)]+":"+
 				path.Clean(cmp.Or(p.writes, p.target))))
 	default:

@@ -23,7 +23,7 @@ certs/
 `
 	d := deploy(t, withGit(t, project(t, files), "empty", "site", "data"))
 	equal(t, d.Data, []string{"empty", "missing", "state"})
-	d.says(t, "./state becomes the volume state, and its files are NOT sent", "slipway cp ./state web:/c",
+	d.says(t, "./state becomes the volume state, and its files are NOT sent", "slipway ps cp ./state web:/c",
 		"./site becomes the volume site, which keeps what is written")
 	equal(t, len(d.service(t, "web").Spec.Volumes), 8) // all that are writable
 

@@ -226,10 +226,10 @@ func (c *converter) publishPort(s types.ServiceConfig, p, main port) string {
 		return what + " gets a URL"
 	case p.HostIP == "" && p.AppProtocol == "" &&
 		(storesData(c.vars.value(s.Image)) || c.memory.Closed && slices.Contains(databasePorts, p.Target)):
-		return fmt.Sprintf("%s is a database's and stays private (slipway proxy %s:%d); to publish it, write 0.0.0.0:%d:%d",
+		return fmt.Sprintf("%s is a database's and stays private (slipway ps proxy %s:%d); to publish it, write 0.0.0.0:%d:%d",
 			what, name, p.Target, p.listen, p.Target)
 	case p.private:
-		return fmt.Sprintf("%s was published only on %s and stays private (slipway proxy %s:%d)", what, p.HostIP, name, p.Target)
+		return fmt.Sprintf("%s was published only on %s and stays private (slipway ps proxy %s:%d)", what, p.HostIP, name, p.Target)
 	case p.listen == 443 && p.Protocol == "tcp" && main.Target != 0:
 		return what + " is not published: the router answers HTTPS, and passes plain HTTP on. If the service redirects " +
 			"that to HTTPS, or orders certificates, turn this off or publish the service behind it instead"

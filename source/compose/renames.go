@@ -48,7 +48,7 @@ func (c *converter) renameVolume(name string) {
 	}
 	if strings.Contains(c.memory.Volumes[old], "/") {
 		c.problem(c.at("volumes", name), "volume %s cannot be renamed from %s, which is a directory in another volume; "+
-			"remove renamedFrom, and copy the files with slipway cp", name, old)
+			"remove renamedFrom, and copy the files with slipway ps cp", name, old)
 	}
 	c.top.Table("volumes").Table(c.memory.Volumes[name]).Text("renamedFrom", cmp.Or(c.memory.Volumes[old], old))
 }

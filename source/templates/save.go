@@ -16,7 +16,7 @@ import (
 
 // EditAdvice tells a user how to change a template that cannot be installed as it is.
 func EditAdvice(name string) string {
-	return "to edit the template first, save it as a Compose file: slipway templates install " + name + " --save DIRECTORY"
+	return "to edit the template first, save it as a Compose file: slipway apps templates install " + name + " --save DIRECTORY"
 }
 
 // Save writes the Compose file and its variables into a directory, which must be new or empty.

@@ -16,7 +16,7 @@ const (
 	ownOnly  = "the rack asks its own metrics, which have those of your app if it has metrics: {port, path}"
 	blind    = "the rack removes no copy while the load is not known"
 	ofGPU    = "the rack does not measure GPUs; write scale.targets.queries with a metric of your app"
-	asked    = "slipway recommend says what a copy needs; write it as scale.cpu and scale.memory"
+	asked    = "slipway apps recommend says what a copy needs; write it as scale.cpu and scale.memory"
 )
 
 // scaleKeys define how many copies run and what each requests.

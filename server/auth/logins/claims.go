@@ -77,7 +77,7 @@ func (c claims) person(p api.LoginProvider) (Answer, error) {
 	} else if raw != nil && json.Unmarshal(raw, &groups) != nil {
 		if groups = []string{""}; json.Unmarshal(raw, &groups[0]) != nil {
 			return Answer{}, api.Errorf(api.CodeDenied, "the claim %q is no list of groups; ask an admin to choose another: "+
-				"slipway logins provider set --groups-claim", p.GroupsClaim)
+				"slipway rack logins provider set --groups-claim", p.GroupsClaim)
 		}
 	}
 	if len(groups) > groupsMax || len(strings.Join(groups, "")) > groupsSize {

@@ -34,7 +34,7 @@ func (s *Issuers) Job(ctx context.Context, v *state.View, raw string) (api.Job, 
 		return all.job(r.Jobs.Host, issuer)
 	}
 	return api.Job{}, api.Errorf(api.CodeDenied,
-		"no rule of this rack is for jobs of the issuer %.200q; an admin sees the rules with: slipway logins rules", issuer)
+		"no rule of this rack is for jobs of the issuer %.200q; an admin sees the rules with: slipway rack logins rules", issuer)
 }
 
 // claimedIssuer returns who a token says has signed it.

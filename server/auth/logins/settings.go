@@ -91,7 +91,7 @@ func Rule(r api.LoginRule) (api.LoginRule, error) {
 	case !plainList(who):
 		return invalid("a group, a domain or a subject is a line of at most 255 bytes")
 	case !api.UserRole(r.Role):
-		return invalid("its role is none of a token; see: slipway logins rules set --help")
+		return invalid("its role is none of a token; see: slipway rack logins rules set --help")
 	case r.Role == api.RoleAdmin && (limited || r.Jobs != nil):
 		return invalid("the role admin is for people, and for the whole rack; use the role deployer, or team-admin")
 	case r.Role == api.RoleTeamAdmin && (len(r.Teams) == 0 || len(r.Apps) > 0 || r.Jobs != nil):

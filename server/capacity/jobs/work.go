@@ -179,7 +179,7 @@ func (l inTeam) Full(keep bool) api.JobWait {
 	if keep && l.t.keptFor == "" && l.j.Reserves().GPUs == 0 { // or tasks without one would wait for a GPU
 		l.t.keptFor = l.j.ID
 	}
-	return api.JobWait{Kind: api.WaitQuota, Text: "other tasks use the quota of its team; see: slipway teams"}
+	return api.JobWait{Kind: api.WaitQuota, Text: "other tasks use the quota of its team; see: slipway rack teams"}
 }
 
 // reserved returns what some tasks of a job reserve.

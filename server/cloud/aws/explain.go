@@ -21,7 +21,7 @@ const rackAgain = "the rack tries again"
 // The advice for new accounts. RDS has no code of its own for the first.
 const (
 	needsServiceRole = "AWS needs a role of its own for the first one in an account; give the keys the rights that " +
-		"`slipway aws policy` prints, the rack tries again"
+		"`slipway rack aws policy` prints, the rack tries again"
 	freePlan = "the free plan of the account has limits; write backupRetentionPeriod: 1 and no class in the options, " +
 		"or upgrade the plan at AWS"
 )
@@ -32,19 +32,19 @@ var advice = []struct {
 	text  string
 }{
 	{[]string{"AccessDenied", "AccessDeniedException", "UnauthorizedOperation", "AuthorizationError"},
-		"the keys may not do this; give them the rights that `slipway aws policy` prints"},
+		"the keys may not do this; give them the rights that `slipway rack aws policy` prints"},
 	{[]string{"ExpiredToken", "ExpiredTokenException", "RequestExpired"},
-		"the keys have expired; set new ones: slipway aws set"},
+		"the keys have expired; set new ones: slipway rack aws set"},
 	{[]string{"InvalidClientTokenId", "UnrecognizedClientException", "SignatureDoesNotMatch", "InvalidAccessKeyId"},
-		"AWS does not know the keys; set others: slipway aws set"},
+		"AWS does not know the keys; set others: slipway rack aws set"},
 	{[]string{"InstanceQuotaExceeded", "StorageQuotaExceeded", "NodeQuotaForCustomerExceeded",
 		"ClusterQuotaForCustomerExceeded", "TooManyBuckets"},
 		"the account has reached its quota; raise it in the console of AWS, the rack tries again"},
 	{[]string{"InsufficientDBInstanceCapacity", "InsufficientCacheClusterCapacity"},
 		"AWS has no room for this class; choose another one in the manifest"},
 	{[]string{"PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException"},
-		"it is in another region; see: slipway aws"},
-	{[]string{"DBSubnetGroupDoesNotCoverEnoughAZs"}, "the subnets must be in two zones; set others: slipway aws set"},
+		"it is in another region; see: slipway rack aws"},
+	{[]string{"DBSubnetGroupDoesNotCoverEnoughAZs"}, "the subnets must be in two zones; set others: slipway rack aws set"},
 	{[]string{"DBParameterGroupNotFound"}, "create the group at AWS, or correct parameterGroupName in the manifest"},
 	{[]string{"ServiceLinkedRoleNotFoundFault"}, needsServiceRole},
 	{[]string{"FreeTierRestrictionError"}, freePlan},
@@ -54,7 +54,7 @@ var advice = []struct {
 	{[]string{"InvalidParameterValue", "InvalidParameterCombination"}, "correct the options in the manifest"},
 	{[]string{"InvalidDBInstanceState", "InvalidReplicationGroupState", "InvalidCacheClusterState", "OperationAborted",
 		"ResourceContention"}, "it is busy; the rack tries again"},
-	{[]string{"TargetGroupNotFound"}, "create it, or name another one: slipway pools set NAME --target-groups ARN"},
+	{[]string{"TargetGroupNotFound"}, "create it, or name another one: slipway rack pools set NAME --target-groups ARN"},
 	{[]string{"TooManyTargets", "TooManyRegistrationsForTargetId"},
 		"the load balancer has reached its quota; raise it in the console of AWS, the rack tries again"},
 	{[]string{"Throttling", "ThrottlingException", "RequestLimitExceeded", "SlowDown", "RequestThrottled", "Throttled",
@@ -68,7 +68,7 @@ func explain(err error, at managed.Account) error { return explainWith(err, at, 
 func explainValue(err error, at managed.Account) error {
 	return explainWith(err, at, map[string]string{
 		"AccessDeniedException": "the keys may not read it; add it to their policy, " +
-			"which `slipway aws policy` prints for names that begin with slipway/",
+			"which `slipway rack aws policy` prints for names that begin with slipway/",
 		"ResourceNotFoundException": "create it in " + at.Region + ", or correct the name",
 		"InvalidRequestException":   "somebody has probably deleted it; restore it at AWS",
 		"DecryptionFailure":         "the keys may not use its KMS key; allow them kms:Decrypt for it",
@@ -132,7 +132,7 @@ func needs(err error, actions, instead string) error {
 	if !denied(err) {
 		return err
 	}
-	return api.Errorf(api.CodeConflict, "the rack's IAM policy does not allow %s; update it to what `slipway aws policy` "+
+	return api.Errorf(api.CodeConflict, "the rack's IAM policy does not allow %s; update it to what `slipway rack aws policy` "+
 		"prints, or %s", actions, instead)
 }
 

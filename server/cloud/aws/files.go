@@ -149,7 +149,7 @@ func (f *files) options(ctx context.Context, id string) (map[string]string, erro
 func (f *files) Create(ctx context.Context, r *state.ManagedResource, _ string) error {
 	if len(f.Subnets) == 0 {
 		return api.Errorf(api.CodeConflict,
-			"a file system needs the subnets of your nodes, one in each zone; name them with: slipway aws set --subnets")
+			"a file system needs the subnets of your nodes, one in each zone; name them with: slipway rack aws set --subnets")
 	}
 	tags := []map[string]string{{"Key": "Name", "Value": r.ID}}
 	for _, t := range f.tags(r) {

@@ -52,7 +52,7 @@ func (c Config) reopen(ctx context.Context, opened *account) (*account, error) {
 	v := c.Store.View()
 	now, ok := v.Cloud()
 	if !ok {
-		return nil, api.Errorf(api.CodeConflict, "the rack has no account at AWS; set it: slipway aws set")
+		return nil, api.Errorf(api.CodeConflict, "the rack has no account at AWS; set it: slipway rack aws set")
 	}
 	if opened != nil && opened.Changed.Equal(now.Changed) {
 		return opened, nil
@@ -102,7 +102,7 @@ func (g group) describe(ctx context.Context) (*types.AutoScalingGroup, error) {
 		}
 	}
 	return nil, api.Errorf(api.CodeNotFound,
-		"AWS has no Auto Scaling group %s in %s; create it there, or name another one: slipway pools set %s --group NAME",
+		"AWS has no Auto Scaling group %s in %s; create it there, or name another one: slipway rack pools set %s --group NAME",
 		g.fleet.Group, g.opened.Region, g.fleet.Pool)
 }
 
@@ -162,7 +162,7 @@ func (g group) Add(ctx context.Context, m pools.Machine) error {
 		return g.lastFailure(ctx, now)
 	case want > most:
 		return api.Errorf(api.CodeExhausted, "the Auto Scaling group %s has at most %s, and pool %s needs %d; raise the maximum "+
-			"of the group at AWS, or lower that of the pool: slipway pools set %s --max N", f.Group, machines(most), m.Pool, want, m.Pool)
+			"of the group at AWS, or lower that of the pool: slipway rack pools set %s --max N", f.Group, machines(most), m.Pool, want, m.Pool)
 	}
 	_, err = g.scale.SetDesiredCapacity(ctx, &autoscaling.SetDesiredCapacityInput{AutoScalingGroupName: &f.Group,
 		DesiredCapacity: aws.Int32(int32(want))})

@@ -261,7 +261,7 @@ func TestGroupProblems(t *testing.T) {
 		{"missing", awsfake.Group{Max: 1}, func(f *fleet) {
 			f.Must(state.SetGrowth{Pool: "web", Growth: &phases.Growth{Max: 5, Provider: phases.AWS, Group: "other", Idle: time.Minute}})
 		}, "AWS has no Auto Scaling group other in eu-west-1; create it there"},
-		{"denied", awsfake.Group{Max: 5}, func(f *fleet) { f.cloud.SetFault(always(awsfake.Denied)) }, "give them the rights that `slipway aws policy` prints"},
+		{"denied", awsfake.Group{Max: 5}, func(f *fleet) { f.cloud.SetFault(always(awsfake.Denied)) }, "give them the rights that `slipway rack aws policy` prints"},
 		{"throttled", awsfake.Group{Max: 5}, func(f *fleet) { f.cloud.SetFault(always(awsfake.Throttle)) }, "AWS gets too many calls; the rack tries again"},
 	} {
 		virtual.Test(t, func(t *testing.T) {

@@ -87,7 +87,7 @@ func (a *account) defaultSubnets(ctx context.Context) (ids []string, err error) 
 	}
 	if err == nil && len(ids) == 0 {
 		err = api.Errorf(api.CodeConflict,
-			"an encrypted cache needs subnets, and the account has no default network; name them: slipway aws set --subnets")
+			"an encrypted cache needs subnets, and the account has no default network; name them: slipway rack aws set --subnets")
 	}
 	return ids, err
 }
@@ -110,7 +110,7 @@ func (t *loop) probe(ctx context.Context, a *account, things map[string]steps.Th
 		}
 		if !t.reaches(ctx, t.Store.View(), at.Host) {
 			one.Unreachable = "no node can connect to " + at.Host + "; let the nodes in at this port in its security group " +
-				"at AWS; new ones get the network of: slipway aws set --subnets IDS --security-groups IDS"
+				"at AWS; new ones get the network of: slipway rack aws set --subnets IDS --security-groups IDS"
 			things[r.ID] = one
 		}
 	}

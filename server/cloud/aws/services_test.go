@@ -144,7 +144,7 @@ func TestNewAccounts(t *testing.T) {
 		}
 	}
 	f.cloud.Young, f.cloud.Free = true, true
-	says("give the keys the rights that `slipway aws policy` prints")
+	says("give the keys the rights that `slipway rack aws policy` prints")
 	f.cloud.Young = false
 	says("write backupRetentionPeriod: 1")
 	db.Options["backupRetentionPeriod"] = "1"
@@ -313,8 +313,8 @@ func TestRefusals(t *testing.T) {
 		set   func()
 		wants string
 	}{
-		{"denied", func() { f.cloud.Fault = always(awsfake.Denied) }, "not authorized to perform: rds:CreateDBSubnetGroup; the keys may not do this; give them the rights that `slipway aws policy` prints (request "},
-		{"expired", func() { f.cloud.Fault = always(awsfake.Expired) }, "the keys have expired; set new ones: slipway aws set (request "},
+		{"denied", func() { f.cloud.Fault = always(awsfake.Denied) }, "not authorized to perform: rds:CreateDBSubnetGroup; the keys may not do this; give them the rights that `slipway rack aws policy` prints (request "},
+		{"expired", func() { f.cloud.Fault = always(awsfake.Expired) }, "the keys have expired; set new ones: slipway rack aws set (request "},
 		{"throttled", func() { f.cloud.Fault = always(awsfake.Throttle) }, "AWS gets too many calls; the rack tries again (request "},
 		{"lost", func() { f.cloud.Fault = always(awsfake.Lost) }, "AWS cannot be asked in eu-west-1: connection reset by peer; the rack tries again"},
 		{"quota", func() { f.cloud.Fault, f.cloud.Quota = nil, 1 }, "the account has reached its quota; raise it in the console of AWS"},

@@ -30,7 +30,7 @@ func TestTargetsAreRefused(t *testing.T) {
 				told++
 			}
 		}
-		if of := f.cloudOf(); told != 1 || !strings.Contains(of.Problem, "give them the rights that `slipway aws policy` prints") {
+		if of := f.cloudOf(); told != 1 || !strings.Contains(of.Problem, "give them the rights that `slipway rack aws policy` prints") {
 			t.Errorf("told %d times: %s", told, of.Problem)
 		}
 		if n := f.cloud.Calls()[register]; n < 5 || n > 20 {

@@ -39,7 +39,7 @@ func (a *account) value(ctx context.Context, text string) (string, error) {
 	}
 	if in := ref.Region(); in != "" && in != a.Region {
 		return "", api.Errorf(api.CodeInvalid,
-			"the secret is in %s, but the account of the rack in %s; copy the secret there, or see: slipway aws set", in, a.Region)
+			"the secret is in %s, but the account of the rack in %s; copy the secret there, or see: slipway rack aws set", in, a.Region)
 	}
 	read := a.parameter
 	if ref.Secret {

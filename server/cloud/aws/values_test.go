@@ -51,9 +51,9 @@ func TestRefusedValues(t *testing.T) {
 		{"no JSON", "@secret:text#a", "", "the secret is no JSON with fields; correct it at AWS, or the reference (request request-1)"},
 		{"binary", "@secret:binary", "", "the secret is binary; store it as text (request request-1)"},
 		{"not text", "@ssm:/binary", "", "its value is not text; correct it at AWS, or the reference (request request-1)"},
-		{"other region", "@secret:arn:aws:secretsmanager:us-east-1:123456789012:secret:db-AbCdEf", "", "the secret is in us-east-1, but the account of the rack in eu-west-1; copy the secret there, or see: slipway aws set"},
-		{"denied", "@ssm:/prod/a", awsfake.Denied, "is not authorized to perform: ssm:GetParameters; the keys may not read it; add it to their policy, which `slipway aws policy` prints for names that begin with slipway/ (request request-1)"},
-		{"expired", "@ssm:/prod/a", awsfake.Expired, "the keys have expired; set new ones: slipway aws set (request request-1)"},
+		{"other region", "@secret:arn:aws:secretsmanager:us-east-1:123456789012:secret:db-AbCdEf", "", "the secret is in us-east-1, but the account of the rack in eu-west-1; copy the secret there, or see: slipway rack aws set"},
+		{"denied", "@ssm:/prod/a", awsfake.Denied, "is not authorized to perform: ssm:GetParameters; the keys may not read it; add it to their policy, which `slipway rack aws policy` prints for names that begin with slipway/ (request request-1)"},
+		{"expired", "@ssm:/prod/a", awsfake.Expired, "the keys have expired; set new ones: slipway rack aws set (request request-1)"},
 		{"throttled", "@ssm:/prod/a", awsfake.Throttle, "AWS gets too many calls; try again in a minute (request request-3)"},
 		{"away", "@ssm:/prod/a", awsfake.Lost, "AWS cannot be asked in eu-west-1: connection reset by peer; try again in a minute"},
 	} {

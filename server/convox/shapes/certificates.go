@@ -51,6 +51,6 @@ func CheckIssuer(directory, issuer string) error {
 		return nil
 	}
 	return api.Errorf(api.CodeConflict,
-		"the rack requests certificates from %s, not from %.80q; to change that, use: slipway certs authority set",
+		"the rack requests certificates from %s, not from %.80q; to change that, use: slipway rack certs authority set",
 		directory, issuer)
 }

@@ -90,7 +90,7 @@ func (r *Runner) wayBack(ctx context.Context, record *api.VolumeRecord, author s
 	if _, err := r.awaitImportable(ctx, record); err != nil {
 		return "", err
 	}
-	restore := fmt.Sprintf("slipway resources restore %s -a %s ", record.Name(), record.App)
+	restore := fmt.Sprintf("slipway backups restore %s -a %s ", record.Name(), record.App)
 	if r.archiveKeepsUp(ctx, record, r.cfg.Now()) {
 		at := r.cfg.Now().Truncate(time.Second).Add(time.Second) // a binary log is restored to the start of a second
 		if !term.Sleep(ctx, at.Sub(r.cfg.Now())) {

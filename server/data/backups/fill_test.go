@@ -135,7 +135,7 @@ func TestARestoreKeepsTheNewestData(t *testing.T) {
 	check(begun, "slipway status -a shop")
 	check(record(), "<nil>") // whoever began it was told
 	r.Must(state.NoteStandby{Database: state.DatabaseOf(begun), Standby: 2, Problem: api.ProblemNewest})
-	check(record(), "slipway volumes revert db --generation 2 -a shop")
+	check(record(), "slipway backups undo db --generation 2 -a shop")
 }
 
 // TestBothHelpersOfABackupShareATurn: on a full node, the second server of a cache does not wait for the first to end.

@@ -84,7 +84,7 @@ func (s shelf) entries(ctx context.Context, d *description, only string, yield f
 	return err
 }
 
-var errNoPath = api.Errorf(api.CodeNotFound, "it does not have that path; for others, see: slipway volumes backups")
+var errNoPath = api.Errorf(api.CodeNotFound, "it does not have that path; for others, see: slipway backups")
 
 // part selects one path of a list, with the directories above it.
 type part struct {

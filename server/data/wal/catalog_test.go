@@ -171,7 +171,7 @@ func TestTheLatestPointSaysWhatItLacks(t *testing.T) {
 		if err != nil || !p.At.Equal(hour(25)) || !strings.Contains(p.Short, c.short) || (p.Short == "") != (c.short == "") {
 			t.Errorf("%s: %+v, %v", name, p, err)
 		}
-		advice := `slipway resources restore db --at "2026-05-02 01:00:00 UTC" --to copy -a shop`
+		advice := `slipway backups restore db --at "2026-05-02 01:00:00 UTC" --to copy -a shop`
 		if err := p.Refusal("shop", "db", "copy"); c.short != "" && !strings.HasSuffix(fmt.Sprint(err), advice) {
 			t.Errorf("%s: the refusal is %v", name, err)
 		}

@@ -57,7 +57,7 @@ func (r *runner) zone(term context.Context, v *state.View, host string) (solver,
 	}
 	zones, err := r.Zones(p.Name, variables)
 	if err != nil {
-		return nil, fmt.Errorf("the DNS provider %s cannot be used: %w; set it again: slipway certs dns set", p.Name, err)
+		return nil, fmt.Errorf("the DNS provider %s cannot be used: %w; set it again: slipway rack certs dns set", p.Name, err)
 	}
 	return &zoneSolver{runner: r, term: term, zones: zones}, nil
 }

@@ -43,7 +43,7 @@ func (r *runner) newClient(c *state.Certifier) (*acmeClient, error) {
 		roots := x509.NewCertPool()
 		if !roots.AppendCertsFromPEM([]byte(c.Roots)) {
 			return nil, api.Errorf(api.CodeInvalid,
-				"the roots for %s contain no certificate in PEM; set them again: slipway certs authority set", c.Directory)
+				"the roots for %s contain no certificate in PEM; set them again: slipway rack certs authority set", c.Directory)
 		}
 		a.transport.TLSClientConfig = &tls.Config{RootCAs: roots}
 	}

@@ -40,7 +40,7 @@ func TestWildcard(t *testing.T) {
 	r.deploy("shop", "*.shop.test")
 	r.deploy("front", "shop.test")
 	r.lead()
-	r.failed("*.shop.test", "slipway certs dns set")
+	r.failed("*.shop.test", "slipway rack certs dns set")
 	r.provider(acmetest.Program(t, dir))
 	for _, h := range []string{"*.shop.test", "shop.test"} {
 		verify(t, r, a, r.obtained(h, 0))

@@ -116,7 +116,7 @@ func (cfg Config) sync(ctx context.Context, host string) error {
 	defer cancel()
 	p := certificates.ProviderOf(cfg.Store.View(), host)
 	if p == nil {
-		return errors.New("the rack has no DNS provider for it; set one: slipway certs dns set PROVIDER")
+		return errors.New("the rack has no DNS provider for it; set one: slipway rack certs dns set PROVIDER")
 	}
 	set, err := cfg.Open(ctx, p, host)
 	for round, done := 0, false; err == nil && !done; round++ {

@@ -148,13 +148,13 @@ func (p *pass) proposalMessage(one *api.Proposal) api.Message {
 	m := api.Message{Type: api.MessageProposal, App: one.App, Proposal: one.ID,
 		Summary:  "a proposal is waiting for approval: " + one.Summary,
 		Evidence: append(p.origin(one.Build), "proposed by "+one.Author, one.Reason),
-		Next:     []string{withApp("slipway proposals info "+string(one.ID), one.App)}}
+		Next:     []string{withApp("slipway pipeline proposals info "+string(one.ID), one.App)}}
 	if one.Status != api.ProposalWaiting {
 		m.Summary = fmt.Sprintf("a proposal was not applied (%s): %s", one.Status, one.Summary)
 		m.Evidence = append(p.hidden(one.App, []string{one.Cause}), m.Evidence...)
 		return m
 	}
-	m.Next = append(m.Next, withApp("slipway proposals approve "+string(one.ID), one.App))
+	m.Next = append(m.Next, withApp("slipway pipeline proposals approve "+string(one.ID), one.App))
 	return m
 }
 

@@ -14,8 +14,8 @@ import (
 )
 
 // WildcardProblem is why a wildcard gets no certificate: CAs want to see its DNS changed.
-const WildcardProblem = "a wildcard needs a change of its DNS; name your DNS provider: slipway certs dns set, " +
-	"or import a certificate: slipway certs import"
+const WildcardProblem = "a wildcard needs a change of its DNS; name your DNS provider: slipway rack certs dns set, " +
+	"or import a certificate: slipway rack certs import"
 
 // spare is how long before the end of an imported certificate the rack requests its own.
 const spare = 24 * time.Hour

@@ -92,7 +92,7 @@ func CommentOf(v *state.View, k *state.Pull) string {
 	case r.Status == api.RunWaiting && r.Message != "":
 		text = r.Message + "."
 	case r.Status == api.RunFailed:
-		text = fmt.Sprintf("failed, commit %s. For the cause, run: `slipway previews -a %s`", r.Commit, k.App)
+		text = fmt.Sprintf("failed, commit %s. For the cause, run: `slipway git previews -a %s`", r.Commit, k.App)
 	case r.Status == api.RunLive || r.Status == api.RunSkipped:
 		text = fmt.Sprintf("%s, commit %s.", r.Status, r.Commit)
 	default:

@@ -42,7 +42,7 @@ func ofStop(v *state.View, d *api.Deployment, op api.Operation) api.Operation {
 	case d.FinalBackup.Running():
 		op.Doing = "backing up the data"
 		for _, id := range v.BackupsRunning(d.App) {
-			text := fmt.Sprintf("backup %s is being made; to skip it: slipway operations cancel %[1]s", id)
+			text := fmt.Sprintf("backup %s is being made; to skip it: slipway apps operations cancel %[1]s", id)
 			return going(op, &api.Blocker{Kind: api.OpBackup, ID: api.OperationID(id), Text: text})
 		}
 	default:

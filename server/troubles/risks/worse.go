@@ -32,7 +32,7 @@ func Worse(v *state.View, before, next *api.Release, in scheduler.Input) (notes 
 		notes = append(notes, crowded(v, all, next.App, was, is, in)...)
 	}
 	for i := range notes {
-		notes[i] = "risk: " + notes[i] + "; see: slipway risks"
+		notes[i] = "risk: " + notes[i] + "; see: slipway rack risks"
 	}
 	return notes
 }
