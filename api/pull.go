@@ -39,7 +39,7 @@ type PullOptions struct {
 	Known []Pull `json:"known,omitempty"`
 	// Mirrors is RackSettings.RegistryMirrors.
 	Mirrors map[string]string `json:"mirrors,omitempty"`
-	// Report means that all servers can store the pulls of this build.
+	// Report is always true. Without it, an agent of version 0.6.0 does not report the pulls of this build.
 	Report bool `json:"report,omitempty"`
 }
 

@@ -28,10 +28,6 @@ func (l *loader) alerts(m *Manifest, n *tree.Node) (list []api.Alert) {
 	for _, f := range n.Entries() {
 		list = append(list, l.alert(m, f))
 	}
-	if l.lacks.alerts && len(list) > 0 {
-		l.MarkNotActing(n)
-		return nil
-	}
 	return list
 }
 

@@ -28,7 +28,7 @@ func (l *loader) callers(m *Manifest) {
 
 // allow closes a service to all apps but those of a list.
 func (l *loader) allow(s *api.ServiceSpec, n *tree.Node) {
-	if n == nil || l.needsUpgrade(n) {
+	if n == nil {
 		return
 	}
 	if n.Is(tree.Nothing) { // as with other keys it would mean that there is none, and so the opposite

@@ -39,10 +39,6 @@ func TestAllowThatCouldBeMisreadIsRefused(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", text, err, want)
 		}
 	}
-	_, err := manifest.Load("services: {a: {allow: []}}", manifest.Options{Format: 11})
-	if err == nil || !strings.Contains(err.Error(), "rack upgrade --finish") {
-		t.Errorf("a rack that would ignore it: %v", err)
-	}
 	m, err := manifest.Load("resources: {c: {type: redis, allow: []}}",
 		manifest.Options{Env: map[string]string{"C_URL": "redis://elsewhere.example"}})
 	if err != nil || !strings.Contains(fmt.Sprint(m.Warnings), "allow has no effect") {

@@ -28,10 +28,6 @@ func (l *loader) appBackups(m *Manifest, n *tree.Node) {
 	if len(n.Entries()) == 0 {
 		return
 	}
-	if l.lacks.frequentBackups {
-		l.MarkNotActing(n)
-		return
-	}
 	schedule := l.checkSchedule(n.Get("schedule"), n.Get("schedule").String(""), "the app", true)
 	restoreAfter := n.Get("restoreAfter").Seconds(0)
 	if restoreAfter > 0 {

@@ -18,21 +18,19 @@ services:
 backups: `
 	for _, c := range []struct {
 		backups string
-		format  uint32
 		want    []string
 	}{
-		{`{}`, 0, []string{`web "" 0s`, `jobs "" 0s`, `files "0 * * * *" 0s`}},
-		{`{restoreAfter: 10m}`, 0, []string{`web "*/5 * * * *" 10m0s`, `jobs "*/5 * * * *" 10m0s`,
+		{`{}`, []string{`web "" 0s`, `jobs "" 0s`, `files "0 * * * *" 0s`}},
+		{`{restoreAfter: 10m}`, []string{`web "*/5 * * * *" 10m0s`, `jobs "*/5 * * * *" 10m0s`,
 			`files "0 * * * *" 10m0s`, `cache "" 0s`, `db "" 0s`, "does not cover the database db"}},
-		{`{restoreAfter: 10m}`, 13, []string{`web "" 0s`, `jobs "" 0s`, `files "" 0s`}},
-		{`{schedule: "*/15 * * * *"}`, 0, []string{`web "*/15 * * * *" 0s`, `db "" 0s`}},
-		{`{restoreAfter: 10}`, 0, []string{"backups.restoreAfter must be"}},
-		{`{schedule: "* * * * *"}`, 0, []string{"at least five minutes apart"}},
-		{`{schedule: "0,1 * * * *"}`, 0, []string{"at least five minutes apart"}},
-		{`{schedule: "1,59 7,8 * * *"}`, 0, []string{"at least five minutes apart"}},
-		{`{schedule: often}`, 0, []string{"cannot be read"}},
+		{`{schedule: "*/15 * * * *"}`, []string{`web "*/15 * * * *" 0s`, `db "" 0s`}},
+		{`{restoreAfter: 10}`, []string{"backups.restoreAfter must be"}},
+		{`{schedule: "* * * * *"}`, []string{"at least five minutes apart"}},
+		{`{schedule: "0,1 * * * *"}`, []string{"at least five minutes apart"}},
+		{`{schedule: "1,59 7,8 * * *"}`, []string{"at least five minutes apart"}},
+		{`{schedule: often}`, []string{"cannot be read"}},
 	} {
-		m, err := Load(app+c.backups, Options{Format: c.format})
+		m, err := Load(app+c.backups, Options{})
 		got := fmt.Sprintln(err)
 		if err == nil {
 			got = fmt.Sprintln(m.Warnings)
@@ -42,7 +40,7 @@ backups: `
 		}
 		for _, want := range c.want {
 			if !strings.Contains(got, want) {
-				t.Errorf("%s in format %d: no %s in:\n%s", c.backups, c.format, want, got)
+				t.Errorf("%s: no %s in:\n%s", c.backups, want, got)
 			}
 		}
 	}

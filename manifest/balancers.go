@@ -83,12 +83,6 @@ func (l *loader) checkBalancer(m *Manifest, b Balancer) {
 
 // balance gives the services their balancers, and refuses ports that two of them need.
 func (l *loader) balance(m *Manifest) {
-	if l.lacks.balancers {
-		for _, b := range m.Balancers {
-			l.MarkNotActing(b.node)
-		}
-		return
-	}
 	for _, b := range m.Balancers {
 		s := m.service(b.Service)
 		for _, p := range b.Ports {

@@ -12,7 +12,7 @@ func (l *loader) baseImages(m *Manifest) {
 	uses := map[api.ServiceName][]api.ServiceName{}
 	for i := range m.Services {
 		spec, images := &m.Services[i].Spec, m.Services[i].node.Get("build", "images")
-		if spec.Build == nil || l.needsUpgrade(images) {
+		if spec.Build == nil {
 			continue
 		}
 		for _, f := range images.Entries() {

@@ -65,7 +65,6 @@ func (l *loader) configs(n *tree.Node) []Config {
 		case c.File != "" && item.Get("value") != nil:
 			l.Problem(item, "%s has both a value and a file", item.Path).Hint("remove one of them")
 		}
-		l.needsValues(item.Get("file"))
 		c.text = item.Child("value")
 		if c.Template {
 			c.text = tree.FileNode(file, l.options.Files[c.File].Text)
@@ -95,7 +94,6 @@ func (l *loader) configFiles(in mounts.Paths, configs *tree.Node, m *Manifest) (
 		f := l.content(&m.Configs[i], item, m)
 		f.Path, f.Writable = path.Join(dir.Text, name.String("")), item.Get("writable").Flag(false)
 		f.Executable = f.Executable || f.Image == "" && item.Get("executable").Flag(false)
-		l.needsValues(item.Get("writable"), item.Get("executable"))
 		if l.mounts.Claim(in, item, f.Path, path.Join(dir.Source, tree.Source(name))) {
 			files = append(files, f)
 		}
@@ -167,7 +165,7 @@ func (m *Manifest) nearConfig(n *tree.Node) string {
 // checkConfigs warns about configs that no service mounts.
 func (l *loader) checkConfigs(m *Manifest, configs *tree.Node) {
 	for i, item := range configs.Elements() {
-		if c := m.Configs[i]; c.ID != "" && !c.mounted && !l.lacks.files {
+		if c := m.Configs[i]; c.ID != "" && !c.mounted {
 			l.Warn(item, "%s is mounted by no service", item.Path).Hint("name it under configMounts of a service")
 		}
 	}

@@ -13,10 +13,6 @@ import (
 
 // container reads how the process of a service starts and stops in its container, and the commands that check it.
 func (l *loader) container(s *Service, n *tree.Node) {
-	if l.lacks.watch {
-		l.withoutContainer(s, n)
-		return
-	}
 	spec := &s.Spec
 	spec.WorkDir, spec.User, spec.TTY = n.Get("workdir").String(""), n.Get("user").String(""), n.Get("tty").Flag(false)
 	if spec.User != "" && spec.Security.RunAsUser != nil {
@@ -33,24 +29,6 @@ func (l *loader) container(s *Service, n *tree.Node) {
 		s.Moments = values.With(s.Moments, api.MomentEntrypoint, s.Entrypoint)
 	}
 	l.checks(s, n)
-}
-
-// withoutContainer refuses the keys that container reads, for a rack whose nodes may ignore them. A build that exists
-// has run without them, and goes on doing so.
-func (l *loader) withoutContainer(s *Service, n *tree.Node) {
-	for _, key := range []string{
-		"entrypoint", "workdir", "user", "tty", "ulimits", "sysctls", "termination.signal",
-		"health.command", "health.image", "health.retries", "liveness.command", "startupProbe.command",
-	} {
-		switch at := n.Get(strings.Split(key, ".")...); {
-		case at == nil:
-		case l.options.Outside != nil:
-			l.MarkNotActing(at)
-		default:
-			l.Problem(at, "service %s: %s needs a newer format of the rack", s.Spec.Name, key).
-				Hint("finish its upgrade: slipway rack upgrade --finish")
-		}
-	}
 }
 
 // ulimits reads resource limits, sorted by name.

@@ -26,13 +26,6 @@ func TestContainerKeysNeedNewNodes(t *testing.T) {
 		if err != nil || m.Specs()[0].Suits(old) || !m.Specs()[0].Suits(current) {
 			t.Errorf("%s: it suits the wrong nodes, or %v", key, err)
 		}
-		if _, err = manifest.Load(text, manifest.Options{Format: 11}); !strings.Contains(fmt.Sprint(err), "upgrade --finish") {
-			t.Errorf("%s in a new build of an older rack: %v", key, err)
-		}
-		m, err = manifest.Load(text, manifest.Options{Format: 11, Outside: func(api.ResourceName) bool { return false }})
-		if err != nil || len(m.NotActing) != 1 || !m.Specs()[0].Suits(old) {
-			t.Errorf("%s in a build that an older rack has: %v", key, err)
-		}
 	}
 }
 

@@ -67,9 +67,6 @@ func (l *loader) initFileSystems(m *Manifest, s *Service) {
 		})
 		switch at, name := s.node.Get("initContainer"), tree.Short(string(s.Spec.Name)); {
 		case !inRack:
-		case l.lacks.cloudVolumes:
-			l.Problem(at, "service %s: this rack cannot give volumes to init containers yet", name).
-				Hint("finish its upgrade: slipway rack upgrade --finish")
 		case same < 0:
 			l.Problem(at, "service %s: in the rack a file system is a volume, and an init container gets only "+
 				"the volumes of its service", name).Hint("mount the same directory in the service too")

@@ -15,14 +15,9 @@ const secretsDir = "/run/secrets"
 
 // files reads the files that a service gets: configs and secrets. The environment must be resolved before.
 func (l *loader) files(s *Service, n *tree.Node, m *Manifest) {
-	configs, secrets := n.Get("configMounts"), n.Get("secrets")
-	if l.lacks.files {
-		l.MarkNotActing(configs, secrets)
-		return
-	}
 	in := mounts.PathsOf(&s.Spec)
-	s.Spec.Files = l.configFiles(in, configs, m)
-	for _, item := range secrets.Elements() {
+	s.Spec.Files = l.configFiles(in, n.Get("configMounts"), m)
+	for _, item := range n.Get("secrets").Elements() {
 		name := item.String("")
 		switch {
 		case !values.EnvName(name): // already reported

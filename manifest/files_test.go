@@ -58,19 +58,3 @@ func TestFilesAreSecret(t *testing.T) {
 		t.Errorf("warnings:\n%s", all)
 	}
 }
-
-// TestFilesWaitForTheUpgrade: in a rack whose upgrade is not finished, services get no files, and the manifest lists
-// the attributes that have no effect.
-func TestFilesWaitForTheUpgrade(t *testing.T) {
-	t.Parallel()
-	m, err := manifest.Load(withFiles, manifest.Options{Format: 4})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if spec := m.Services[0].Spec; len(spec.Files) > 0 || m.Secrets(nil).Configs != nil {
-		t.Errorf("it has files: %+v", spec.Files)
-	}
-	if want := []string{"services.web.configMounts", "services.web.secrets"}; !slices.Equal(m.NotActing, want) {
-		t.Errorf("not acting: %q, want %q", m.NotActing, want)
-	}
-}

@@ -51,7 +51,6 @@ func Generates(text string) []Generated {
 
 // generate reads the variables that the rack generates.
 func (l *loader) generate(n *tree.Node) (all []Generated) {
-	l.needsValues(n)
 	for _, f := range n.Entries() {
 		if !values.EnvName(f.Name) {
 			l.Problem(f.Value, "generate: %s is not the name of a variable", tree.Quote(f.Name)).
@@ -65,14 +64,4 @@ func (l *loader) generate(n *tree.Node) (all []Generated) {
 		})
 	}
 	return all
-}
-
-// needsValues refuses keys on a rack whose older servers would ignore them: services would lack their secrets or files.
-func (l *loader) needsValues(keys ...*tree.Node) {
-	for _, n := range keys {
-		if n != nil && l.lacks.values {
-			l.Problem(n, "%s needs a newer format of the rack", n.Path).
-				Hint("finish its upgrade: slipway rack upgrade --finish")
-		}
-	}
 }

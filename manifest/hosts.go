@@ -25,16 +25,12 @@ func (l *loader) checkDomains(m *Manifest) {
 	}
 }
 
-// checkPaths refuses a path that two services want, and those that the rack cannot route yet.
+// checkPaths refuses a path that two services want.
 func (l *loader) checkPaths(m *Manifest) {
 	owners := map[api.HostPath]api.ServiceName{}
 	for i := range m.Services {
 		spec, at := &m.Services[i].Spec, m.Services[i].node.Get("domain")
 		switch {
-		case len(spec.Paths) > 0 && l.options.lacksPaths():
-			l.Problem(at, "service %s: a domain with a path needs a newer format of the rack", spec.Name).
-				Hint("finish its upgrade: slipway rack upgrade --finish")
-			continue
 		case len(spec.Paths) > 0 && !spec.Routed():
 			l.Warn(at, "service %s: its paths have no effect, because the router sends nothing to the service", spec.Name)
 			continue

@@ -18,14 +18,7 @@ const loginsMax = 20
 func (l *loader) http(s *Service, n *tree.Node) {
 	spec := &s.Spec
 	switch {
-	case n == nil || l.refusesHTTP(spec, n):
-		return
-	case l.lacks.balancers && n.Get("auth") != nil: // or the service would be open to everybody
-		l.Problem(n.Get("auth"), "service %s: passwords need a newer format of the rack",
-			spec.Name).Hint("finish its upgrade: slipway rack upgrade")
-		return
-	case l.lacks.balancers:
-		l.MarkNotActing(n)
+	case n == nil:
 		return
 	case !spec.Routed():
 		l.Warn(n, "service %s: http has no effect, because the router sends nothing to the service", spec.Name)
@@ -55,32 +48,9 @@ func (l *loader) http(s *Service, n *tree.Node) {
 	l.checkLoginKeys(spec, n)
 }
 
-// refusesHTTP refuses the keys that the format of the rack does not have. Without them, a service would be open,
-// or its paths would be recorded.
-func (l *loader) refusesHTTP(spec *api.ServiceSpec, n *tree.Node) bool {
-	for _, key := range []string{"forwardAuth", "open", "cors", "headers", "hsts", "stripPrefix"} {
-		if l.options.lacksPaths() && n.Get(key) != nil {
-			l.Problem(n.Get(key), "service %s: http.%s needs a newer format of the rack", spec.Name, key).
-				Hint("finish its upgrade: slipway rack upgrade --finish")
-			return true
-		}
-	}
-	if format := l.options.Format; format != 0 && format < formatNoRoutes && !n.Get("routes").Flag(true) {
-		l.Problem(n.Get("routes"), "service %s: http.routes needs a newer format of the rack", spec.Name).
-			Hint("finish its upgrade: slipway rack upgrade --finish")
-		return true
-	}
-	return false
-}
-
 // checkDenylist reports a denylist that would keep nobody out.
 func (l *loader) checkDenylist(spec *api.ServiceSpec, n *tree.Node) {
-	switch {
-	case len(spec.Denylist) == 0:
-	case l.options.Format != 0 && l.options.Format < formatDenylist:
-		l.Problem(n, "service %s: denylist needs a newer format of the rack", spec.Name).
-			Hint("finish its upgrade: slipway rack upgrade --finish")
-	case !spec.Routed():
+	if len(spec.Denylist) > 0 && !spec.Routed() {
 		l.Warn(n, "service %s: denylist has no effect, because the router sends no HTTP requests to the service",
 			spec.Name)
 	}

@@ -49,7 +49,7 @@ var rackName = pattern.New(`^(?:SERVICE_(URL|HOST)(?:_(\w+))?|(\w+)_(URL|USER|PA
 func (l *loader) fillFor(service string, n *tree.Node) {
 	l.values.service = service
 	n.WithVariables(func(n *tree.Node) {
-		if n.Encrypted && !l.lacks.values && l.delivered <= deliveredMax && l.asksRack(n) {
+		if n.Encrypted && l.delivered <= deliveredMax && l.asksRack(n) {
 			l.fill(n)
 		}
 	})
@@ -234,8 +234,6 @@ func (l *loader) whyEmpty(n *tree.Node, name string) string {
 	switch {
 	case r == nil && part == "":
 		return ""
-	case l.lacks.values:
-		return "until you deploy after: slipway rack upgrade --finish"
 	case !l.values.filled[n]:
 		return "the rack fills it only in the variables and commands of services, and in configs that are mounted"
 	case r != nil && r.URL == "" && r.Managed == "":

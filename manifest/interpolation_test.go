@@ -140,9 +140,6 @@ func TestVariablesOfTheRack(t *testing.T) {
 	has(t, strings.Join(m.Lost(), "\n"), "labels.leak: ${MY_DB_PASS} is empty, the rack fills it only in",
 		"${SERVICE_URL} is empty, service worker has no public address")
 	has(t, m.LeadsToData(), "config ini says how to reach resource my-db")
-
-	o.Format = 11
-	has(t, warningsOf(loadWith(t, withParts, o)), "${MY_DB_PASS} is empty, until you deploy after: slipway rack upgrade")
 }
 
 // TestPartsThatAreKnownLater: those of a resource at AWS, and a user that a new password changes.
@@ -196,19 +193,6 @@ services: {web: {environment: [KEY, "A=${SALT:?}", BARE]}}`
 		t.Errorf("a variable of the app became %q", got)
 	}
 	has(t, refuse(t, "generate: {1A: {}, B: {length: '${N:-9}'}}", nil).Error(), `"1A" is not the name`, "can not have variables")
-}
-
-// TestOlderRacksRefuseWhatTheyWouldDrop: an older server would make releases without these keys.
-func TestOlderRacksRefuseWhatTheyWouldDrop(t *testing.T) {
-	t.Parallel()
-	for _, text := range []string{
-		"generate: {A: {}}", "configs: [{id: a, file: a}]", "resources: {db: {type: redis, login: {password: x}}}",
-		"resources: {db: {type: redis, arguments: [--save, '']}}",
-	} {
-		if _, err := manifest.Load(text, manifest.Options{Format: 11}); err == nil || !strings.Contains(err.Error(), "rack upgrade") {
-			t.Errorf("%s: %v", text, err)
-		}
-	}
 }
 
 func TestConfigsOfTheSource(t *testing.T) {

@@ -20,9 +20,6 @@ var ownKeys = []string{"image", "build", "environment", "resources"}
 
 // jobServices adds a service without copies for each job that names none.
 func (l *loader) jobServices(m *Manifest, jobs *tree.Node) {
-	if l.needsUpgrade(jobs) {
-		return
-	}
 	if n := len(jobs.Entries()); n > servicesMax {
 		l.Problem(jobs, "manifest has %d jobs, the limit is %d", n, servicesMax)
 		return
@@ -53,7 +50,7 @@ func (l *loader) jobServices(m *Manifest, jobs *tree.Node) {
 
 // jobs reads the jobs. It needs all services.
 func (l *loader) jobs(m *Manifest, jobs *tree.Node) {
-	if l.lacks.order || len(jobs.Entries()) > servicesMax {
+	if len(jobs.Entries()) > servicesMax {
 		return
 	}
 	for _, f := range jobs.Entries() {
@@ -81,10 +78,6 @@ func (l *loader) job(f tree.Field) Job {
 		GPUs: n.Get("gpu").Number(0), Pool: api.PoolName(n.Get("pool").String("")),
 	}
 	spec.LostAfter = n.Get("lostAfter").Seconds(0)
-	if format := l.options.Format; spec.LostAfter > 0 && format != 0 && format < formatLostAfter {
-		l.Problem(n.Get("lostAfter"), "job %s: lostAfter needs a newer format of the rack", tree.Short(f.Name)).
-			Hint("finish its upgrade: slipway rack upgrade --finish")
-	}
 	if most := n.Get("maxFailed"); most != nil {
 		spec.MaxFailed = new(most.Number(0))
 	}

@@ -9,10 +9,6 @@ import (
 // lifecycle reads the init container and the commands that run beside the main one in each copy.
 func (l *loader) lifecycle(s *Service, n *tree.Node, m *Manifest) {
 	cycle, init := n.Get("lifecycle"), n.Get("initContainer")
-	if l.lacks.files {
-		l.MarkNotActing(cycle, init)
-		return
-	}
 	s.Moments = map[api.Moment][]string{}
 	for _, moment := range []api.Moment{api.MomentPostStart, api.MomentPreStop} {
 		if command := l.command(cycle.Get(string(moment))); len(command) > 0 {

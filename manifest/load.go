@@ -53,25 +53,6 @@ type Options struct {
 	// KeptDefaults has the default images that existing resources and poolers started with, by service. They keep them
 	// unless the manifest names an image or a version. Any other gets the current default.
 	KeptDefaults map[api.ServiceName]string
-	// Format is the format of the rack; 0 means the newest. Keys that need a newer format do not act.
-	Format uint32
-
-	// Steady disables autoscaling and keeps counts at their minimum.
-	//
-	// Deprecated: Set Format. Formats below 4 do this.
-	Steady bool
-	// Awake keeps the last copy of services running and leaves out targets that are queries.
-	//
-	// Deprecated: Set Format. Formats below 7 do this.
-	Awake bool
-	// Plain leaves out files and commands beside the main one.
-	//
-	// Deprecated: Set Format. Formats below 5 do this.
-	Plain bool
-	// Inward leaves out balancers and the choice of certificates.
-	//
-	// Deprecated: Set Format. Formats below 6 do this.
-	Inward bool
 }
 
 // FileNames returns the names of manifest files, in the order of precedence.
@@ -80,20 +61,16 @@ func FileNames() []string { return []string{"slipway.yml", "convox.yml"} }
 // Load parses a manifest. The error is a *Problems that lists everything that is wrong. The same text and options
 // always give the same result.
 func Load(text string, o Options) (*Manifest, error) {
-	l := &loader{Report: &tree.Report{}, options: o, lacks: o.unsupported(), env: o.Env}
+	l := &loader{Report: &tree.Report{}, options: o, env: o.Env}
 	root, vars := l.parse(text)
 	l.checkEnvironment()
 
 	dialect, evidence := grammar.Check(root, l.Report)
 	m := &Manifest{Dialect: Dialect(dialect), Evidence: Evidence(evidence)}
 
-	l.services = &service.Loader{
-		Report: l.Report, Dialect: dialect, AllowPrivileged: o.AllowPrivileged, NoAutoscaling: l.lacks.autoscaling,
-		NoSleep: l.lacks.sleep, NoBalancers: l.lacks.balancers, NoWatch: l.lacks.watch,
-	}
+	l.services = &service.Loader{Report: l.Report, Dialect: dialect, AllowPrivileged: o.AllowPrivileged}
 	l.mounts = &mounts.Loader{
-		Report: l.Report, NoFiles: l.lacks.files, CheckHostPaths: o.CheckHostPaths, AllowPrivileged: o.AllowPrivileged,
-		NoCloudVolumes: l.lacks.cloudVolumes, Deployed: o.Deployed,
+		Report: l.Report, CheckHostPaths: o.CheckHostPaths, AllowPrivileged: o.AllowPrivileged, Deployed: o.Deployed,
 	}
 	l.read(m, root)
 	l.validate(m)
@@ -169,7 +146,6 @@ func (l *loader) read(m *Manifest, root *tree.Node) {
 type loader struct {
 	*tree.Report
 	options   Options
-	lacks     unsupported
 	env       map[string]string
 	values    variables
 	services  *service.Loader

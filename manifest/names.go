@@ -23,10 +23,6 @@ func (l *loader) names(m *Manifest) {
 	for i := range m.Services {
 		s := &m.Services[i]
 		n := s.node
-		if l.needsUpgrade(n.Get("aliases"), n.Get("hosts"), n.Get("hostname")) {
-			l.MarkNotActing(n.Get("dnsConfig"), n.Get("links"))
-			continue
-		}
 		l.aliases(m, s, l.atMost(n.Get("aliases"), aliasesMax))
 		l.hostLines(s, n.Get("hosts"))
 		l.dnsConfig(s, n.Get("dnsConfig"))

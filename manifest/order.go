@@ -9,28 +9,13 @@ import (
 	"slipway/manifest/internal/tree"
 )
 
-// needsUpgrade refuses the keys that are set, if the rack does not know them yet. It reports whether it does not.
-// To ignore them would start services too early, or give them other data.
-func (l *loader) needsUpgrade(keys ...*tree.Node) bool {
-	for _, n := range keys {
-		switch {
-		case n == nil || !l.lacks.order:
-		case l.options.Outside != nil: // a build that exists has run without them
-			l.MarkNotActing(n)
-		default:
-			l.Problem(n, "this rack does not know %s yet", n.Path).Hint("finish its upgrade: slipway rack upgrade --finish")
-		}
-	}
-	return l.lacks.order
-}
-
 // order reads when the services start, and how long a deployment waits for them. It needs all services and resources.
 func (l *loader) order(m *Manifest) {
 	for i := range m.Services {
 		s := &m.Services[i]
 		l.patience(s)
 		l.docker(s)
-		if once := s.node.Get("once"); once.Flag(false) && !l.needsUpgrade(once) {
+		if s.node.Get("once").Flag(false) {
 			l.once(s)
 		}
 	}
@@ -38,9 +23,6 @@ func (l *loader) order(m *Manifest) {
 	awaits := map[api.ServiceName][]api.ServiceName{}
 	for i := range m.Services {
 		s := &m.Services[i]
-		if l.needsUpgrade(s.node.Get("dependsOn")) {
-			continue
-		}
 		for _, f := range dependencies(s.node.Get("dependsOn")) {
 			d, ok := l.dependency(m, s, f)
 			if edge := [2]api.ServiceName{s.Spec.Name, d.Service}; ok && at[edge] == nil {
@@ -58,10 +40,6 @@ func (l *loader) order(m *Manifest) {
 // patience reads when a deployment gives a service up.
 func (l *loader) patience(s *Service) {
 	deadline, limit := s.node.Get("deployment", "progressDeadline"), s.node.Get("deployment", "crashRestartLimit")
-	if l.lacks.order {
-		l.MarkNotActing(deadline, limit)
-		return
-	}
 	s.Spec.ProgressDeadline, s.Spec.CrashRestartLimit = deadline.Seconds(0), limit.Number(0)
 	if s.Spec.CrashRestartLimit < 0 { // the deadline ends the deployment long before this many crashes
 		s.Spec.CrashRestartLimit = grammar.CrashesMax
@@ -70,11 +48,7 @@ func (l *loader) patience(s *Service) {
 
 // docker reads whether a service runs as under Docker.
 func (l *loader) docker(s *Service) {
-	switch n := s.node.Get("docker"); {
-	case n == nil:
-	case l.lacks.docker:
-		l.MarkNotActing(n)
-	default:
+	if n := s.node.Get("docker"); n != nil {
 		s.Spec.Docker = api.Restart(n.Get("restart").String(string(api.RestartAlways)))
 	}
 }

@@ -8,10 +8,6 @@ import (
 // pullLogins reads the logins with which builds fetch the images of a service. They name the variable that has the
 // password, because the rack stores the manifest as it is.
 func (l *loader) pullLogins(n *tree.Node) (logins []api.PullLogin) {
-	if l.lacks.watch {
-		l.MarkNotActing(n)
-		return nil
-	}
 	for _, item := range n.Elements() {
 		registry, password := item.Get("registry"), item.Get("password")
 		login := api.PullLogin{Username: item.Get("username").String(""), Variable: item.Get("passwordEnv").String("")}

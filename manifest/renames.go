@@ -37,7 +37,6 @@ func (l *loader) renames(m *Manifest, root *tree.Node) {
 	for i := range m.Services {
 		s := &m.Services[i]
 		s.Spec.RenamedFrom = l.formerName(root.Get("services"), s.node)
-		l.checkKnowsRenames(s.node.Get("volumesRenamedFrom"))
 		l.mounts.Renames(&s.Spec, s.node.Get("volumesRenamedFrom"))
 	}
 	for s := range m.all() {
@@ -52,7 +51,6 @@ func (l *loader) formerName(section, entry *tree.Node) string {
 	if name == "" {
 		return ""
 	}
-	l.checkKnowsRenames(n)
 	claims := func(f tree.Field) bool { return f.Value != entry && f.Value.Get("renamedFrom").String("") == name }
 	switch {
 	case slices.ContainsFunc(section.Entries(), func(f tree.Field) bool { return f.Name == name }):
@@ -63,13 +61,6 @@ func (l *loader) formerName(section, entry *tree.Node) string {
 			Hint("only one of them can keep the data; remove renamedFrom from the other")
 	}
 	return name
-}
-
-// checkKnowsRenames refuses a key that older servers would ignore, because the app would then start without its data.
-func (l *loader) checkKnowsRenames(n *tree.Node) {
-	if n != nil && l.lacks.renames {
-		l.Problem(n, "this rack does not know %s yet", n.Path).Hint("finish its upgrade: slipway rack upgrade --finish")
-	}
 }
 
 // renamedLinks records which services run the renamed resources that a service uses.

@@ -53,7 +53,7 @@ func (l *loader) history(r *Resource) int {
 
 // backupSchedule returns when the backups of a resource begin; "" if the manifest does not say.
 func (l *loader) backupSchedule(r *Resource) string {
-	mayBeFrequent := allowsFrequentBackups(&api.ServiceSpec{Resource: r.Kind()}) && !l.lacks.frequentBackups
+	mayBeFrequent := allowsFrequentBackups(&api.ServiceSpec{Resource: r.Kind()})
 	return l.checkSchedule(r.node.Get("options", "schedule"), r.Options["schedule"],
 		"resource "+tree.Short(string(r.Name)), mayBeFrequent)
 }

@@ -9,11 +9,8 @@ import (
 // defaultImage returns the image of a resource or pooler for which the manifest names none. tag is the current
 // default.
 func (l *loader) defaultImage(service api.ServiceName, repository, tag string) string {
-	switch kept := l.options.KeptDefaults[service]; {
-	case upstream.DefaultOf(kept) == repository:
+	if kept := l.options.KeptDefaults[service]; upstream.DefaultOf(kept) == repository {
 		return kept
-	case l.lacks.newDefaults && upstream.FirstDefault(repository) != "":
-		return upstream.FirstDefault(repository)
 	}
 	return repository + ":" + tag
 }

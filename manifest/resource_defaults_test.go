@@ -12,19 +12,17 @@ func TestWhichDefaultImageAResourceGets(t *testing.T) {
 	current := upstream.DefaultImage("postgis/postgis")
 	for name, c := range map[string]struct {
 		keys, kept string
-		format     uint32
 		want       string
 	}{
 		"a new one":                   {want: current},
 		"an existing one":             {kept: former, want: former},
-		"an unfinished rack upgrade":  {format: formatDefaults - 1, want: former},
 		"it had another type":         {kept: "postgres:17", want: current},
 		"it had an image of its own":  {kept: "postgis/postgis:16-3.4", want: current},
 		"the manifest names a tag":    {keys: "options: {version: 16-3.4}", kept: former, want: "postgis/postgis:16-3.4"},
 		"the manifest names an image": {keys: "image: own", kept: former, want: "own"},
 	} {
 		text := "resources: {geo: {type: postgis, " + c.keys + "}}"
-		m, err := Load(text, Options{Format: c.format, KeptDefaults: map[api.ServiceName]string{"resource-geo": c.kept}})
+		m, err := Load(text, Options{KeptDefaults: map[api.ServiceName]string{"resource-geo": c.kept}})
 		if err != nil {
 			t.Fatal(err)
 		}

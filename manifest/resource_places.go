@@ -58,8 +58,6 @@ func (l *loader) staysInRack(r *Resource, k managed.Kind) bool {
 		return chosen == api.PlaceRack
 	case l.options.Outside != nil:
 		return !l.options.Outside(r.Name) || l.options.PullsImages && (chosen == api.PlaceRack || !l.options.AWS)
-	case l.lacks.places:
-		return !l.options.AWS && r.Type == k.Plain
 	}
 	return chosen == api.PlaceRack || !l.options.AWS
 }

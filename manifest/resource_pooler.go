@@ -52,11 +52,7 @@ func (l *loader) poolMode(r *Resource) string {
 	switch mode := r.Options["pooler"]; {
 	case r.Service == nil || !r.engine().Pooler.Can():
 	case mode == "transaction", mode == "session":
-		if !l.lacks.sickness {
-			return mode
-		}
-		l.Problem(r.node.Get("options", "pooler"), "resource %s: this rack does not know the option pooler yet",
-			tree.Short(string(r.Name))).Hint("finish its upgrade: slipway rack upgrade --finish")
+		return mode
 	case mode != "" && mode != "true" && mode != "false":
 		l.Problem(r.node.Get("options", "pooler"), "resource %s: pooler must be true, false, transaction or session",
 			tree.Short(string(r.Name)))

@@ -17,9 +17,7 @@ var serverKeys = []string{"aliases", "login", "environment", "arguments", "confi
 // checkServerKeys checks the serverKeys of a resource.
 func (l *loader) checkServerKeys(r *Resource) {
 	for _, key := range serverKeys {
-		n := r.node.Get(key)
-		l.needsValues(n)
-		if n != nil && r.Service == nil {
+		if n := r.node.Get(key); n != nil && r.Service == nil {
 			l.NotActing(n.Path)
 			l.Instead(n.Path, "the rack does not run this resource")
 		}

@@ -44,8 +44,6 @@ func (l *loader) copies(r *Resource) (n int) {
 	case !r.engine().Standbys.Can():
 		note("resource %s runs as one copy: only %s have standbys", called,
 			engines.Names(func(e *engines.Engine) bool { return e.Standbys.Can() }))
-	case l.lacks.standbys:
-		note("resource %s runs as one copy until you deploy after: slipway rack upgrade --finish", called)
 	case n == 2:
 		note("resource %s has one standby: while that is away, commits are on one disk only, and there is no failover",
 			called)
@@ -56,23 +54,18 @@ func (l *loader) copies(r *Resource) (n int) {
 	return 0
 }
 
-// flag reads an option that is true or false, and came with formatSickness. To ignore one would make a
-// database less safe than its manifest says.
+// flag reads an option that is true or false.
 func (l *loader) flag(r *Resource, name string, otherwise bool) bool {
 	text, at, called := r.Options[name], r.node.Get("options", name), tree.Short(string(r.Name))
 	if text == "" || !slices.Contains(r.engine().Options, name) {
 		return otherwise
 	}
-	switch value, ok := values.ParseFlag(text); {
-	case !ok:
+	value, ok := values.ParseFlag(text)
+	if !ok {
 		l.Problem(at, "resource %s: %s must be true or false", called, name)
-	case value != otherwise && l.lacks.sickness:
-		l.Problem(at, "resource %s: this rack does not know the option %s yet", called, name).
-			Hint("finish its upgrade: slipway rack upgrade --finish")
-	default:
-		return value
+		return otherwise
 	}
-	return otherwise
+	return value
 }
 
 // strict reports whether a database with so many copies acknowledges no commit without a standby.

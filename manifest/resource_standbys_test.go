@@ -11,21 +11,19 @@ import (
 func TestCopies(t *testing.T) {
 	for _, c := range []struct {
 		resource string
-		format   uint32
 		copies   int
 		warning  string
 	}{
-		{"postgres, options: {}", 0, 0, ""},
-		{"postgres, options: {durable: true}", 0, 3, ""},
-		{"postgis, options: {durable: yes, copies: 4}", 0, 4, ""},
-		{"postgres, options: {copies: 2}", 0, 2, "commits are on one disk only"},
-		{"postgres, options: {durable: true, copies: 9}", 0, 3, "from 1 to 5; it gets 3"},
-		{"postgres, options: {durable: maybe}", 0, 0, "true or false"},
-		{"postgres, options: {durable: true}", 11, 0, "slipway rack upgrade --finish"},
-		{"mysql, options: {durable: true}", 0, 0, "only postgres and postgis have standbys"},
+		{"postgres, options: {}", 0, ""},
+		{"postgres, options: {durable: true}", 3, ""},
+		{"postgis, options: {durable: yes, copies: 4}", 4, ""},
+		{"postgres, options: {copies: 2}", 2, "commits are on one disk only"},
+		{"postgres, options: {durable: true, copies: 9}", 3, "from 1 to 5; it gets 3"},
+		{"postgres, options: {durable: maybe}", 0, "true or false"},
+		{"mysql, options: {durable: true}", 0, "only postgres and postgis have standbys"},
 	} {
 		m, err := Load("resources: {db: {type: "+c.resource+"}}\nservices: {web: {image: a, resources: [db]}}",
-			Options{Format: c.format, Passwords: map[api.ResourceName]string{"db": "secret"}})
+			Options{Passwords: map[api.ResourceName]string{"db": "secret"}})
 		if err != nil {
 			t.Fatalf("%s: %v", c.resource, err)
 		}
@@ -47,26 +45,23 @@ func TestCopies(t *testing.T) {
 func TestOptionsOfPostgres(t *testing.T) {
 	for _, c := range []struct {
 		options string
-		format  uint32
 		// says is a part of its problems, or else of its warnings.
 		refused bool
 		says    string
 	}{
-		{"durable: true, strict: true, superuser: false, pooler: session", 0, false, ""},
-		{"strict: false, superuser: true, pooler: false", 12, false, ""},
-		{"strict: true", 0, true, "add durable: true"},
-		{"copies: 2, strict: true", 0, false, "refuses writes while either copy is away"},
-		{"durable: true, strict: true", 12, true, "slipway rack upgrade --finish"},
-		{"superuser: never", 0, true, "true or false"},
-		{"pooler: statement", 0, true, "transaction or session"},
-		{"pooler: true", 12, true, "slipway rack upgrade --finish"},
-		{"durable: true, settings: synchronous_commit=off fsync=off", 0, false, "not durable with synchronous_commit=off"},
-		{"durable: true, settings: fsync=OFF", 0, false, "not durable with fsync=off"},
-		{"durable: true, settings: fsync=off fsync=on synchronous_commit=remote_apply", 0, false, ""},
-		{"settings: fsync=off", 0, false, ""},
+		{"durable: true, strict: true, superuser: false, pooler: session", false, ""},
+		{"strict: false, superuser: true, pooler: false", false, ""},
+		{"strict: true", true, "add durable: true"},
+		{"copies: 2, strict: true", false, "refuses writes while either copy is away"},
+		{"superuser: never", true, "true or false"},
+		{"pooler: statement", true, "transaction or session"},
+		{"durable: true, settings: synchronous_commit=off fsync=off", false, "not durable with synchronous_commit=off"},
+		{"durable: true, settings: fsync=OFF", false, "not durable with fsync=off"},
+		{"durable: true, settings: fsync=off fsync=on synchronous_commit=remote_apply", false, ""},
+		{"settings: fsync=off", false, ""},
 	} {
 		m, err := Load("resources: {db: {type: postgres, options: {"+c.options+"}}}\nservices: {web: {image: a, resources: [db]}}",
-			Options{Format: c.format})
+			Options{})
 		said := fmt.Sprint(err)
 		if err == nil {
 			said = fmt.Sprint(m.Warnings)

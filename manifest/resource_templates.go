@@ -23,8 +23,8 @@ func optionsOf(kind string) []string { return engines.Of(kind).Options }
 
 // runs reports whether the rack runs a resource, or keeps its mailbox ready.
 func (l *loader) runs(r *Resource) bool {
-	switch b, known := engines.ByType(r.Kind()); {
-	case !known, r.Given && r.Kind() != api.TypeMailbox, r.Managed != "", b.Late && l.lacks.places:
+	switch _, known := engines.ByType(r.Kind()); {
+	case !known, r.Given && r.Kind() != api.TypeMailbox, r.Managed != "":
 		return false
 	}
 	return l.hasImage(r)
@@ -97,9 +97,6 @@ func (l *loader) addResourceService(r *Resource) {
 	s.Spec.Environment = sortedKeys(s.Env)
 	switch r.Kind() {
 	case api.TypeBucket:
-		if l.lacks.frequentBackups {
-			s.Spec.BackupSchedule = ""
-		}
 		l.publish(r, password)
 	case api.TypeMailbox:
 		l.keepMailbox(r)

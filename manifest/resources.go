@@ -128,7 +128,7 @@ func (l *loader) resource(f tree.Field, m *Manifest, root *tree.Node) Resource {
 	r.URL = l.env[envPrefix(f.Name)+"_URL"]
 	l.manage(&r)
 	l.addResourceService(&r)
-	if r.Type == "syslog" && !l.lacks.balancers {
+	if r.Type == "syslog" {
 		target, err := syslog.Target(r.URL, r.Options)
 		if err != nil {
 			l.Warn(n, "resource %s sends no logs: %s", tree.Short(f.Name), err.Error())

@@ -72,8 +72,6 @@ func (l *loader) hooks(s *Service, n *tree.Node) {
 	case s.Hooks[api.HookBefore] == nil:
 		l.Problem(rehearse, "service %s has no hook %s to rehearse", s.Spec.Name, api.HookBefore).
 			Hint("add the hook, or remove rehearse")
-	case l.lacks.watch: // to ignore the key would run the hook on the real data first
-		l.Problem(rehearse, "this rack cannot rehearse yet").Hint("finish its upgrade: slipway rack upgrade --finish")
 	default:
 		s.Spec.Rehearse = true
 	}

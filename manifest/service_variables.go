@@ -8,9 +8,6 @@ import (
 // variables reads the variables of a service that are written as in Compose. A text is the value, whatever the app
 // has under that name; no text passes the app's variable on, if there is one.
 func (l *loader) variables(s *Service, n *tree.Node) {
-	if l.needsUpgrade(n) {
-		return
-	}
 	for _, f := range n.Entries() {
 		switch value, ok := l.env[f.Name]; {
 		case !values.EnvName(f.Name):

@@ -2,7 +2,6 @@ package manifest
 
 import (
 	"maps"
-	"strings"
 	"testing"
 )
 
@@ -27,9 +26,6 @@ func TestVariablesAreFixedOrPassedOn(t *testing.T) {
 		if got := m.Services[i].Env; !maps.Equal(got, want) {
 			t.Errorf("service %d gets %v, want %v", i, got, want)
 		}
-	}
-	if _, err := Load(text, Options{Env: env, Format: 11}); err == nil || !strings.Contains(err.Error(), "upgrade") {
-		t.Errorf("an older rack says: %v", err)
 	}
 	if _, err := Load("services: {web: {variables: {1A: b}}}", Options{}); err == nil {
 		t.Error("1A is taken for a name")

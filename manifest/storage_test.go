@@ -1,7 +1,9 @@
 package manifest
 
 import (
+	"encoding/json"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -31,7 +33,7 @@ func storageOf(m *Manifest) string {
 	return strings.Join(all, ", ")
 }
 
-// releaseOf returns the release that a rack of a format makes of a manifest. Format 14 is that of version 0.5.
+// releaseOf returns the release that a rack makes of a manifest.
 func releaseOf(t *testing.T, text string, o Options) []*api.Release {
 	t.Helper()
 	m, err := Load(text, o)
@@ -39,6 +41,21 @@ func releaseOf(t *testing.T, text string, o Options) []*api.Release {
 		t.Fatal(err)
 	}
 	return []*api.Release{{Manifest: text, Services: m.Specs()}}
+}
+
+// storedBy05 returns the release that version 0.5.0 made of one of storageCases. The file has the services that its
+// Load returned, without the fields that have nothing to do with storage.
+func storedBy05(t *testing.T, name string) []*api.Release {
+	t.Helper()
+	text, err := os.ReadFile("testdata/storage-0.5.0.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var services map[string][]api.ServiceSpec
+	if err := json.Unmarshal(text, &services); err != nil || services[name] == nil {
+		t.Fatalf("no services are stored for %q: %v", name, err)
+	}
+	return []*api.Release{{Manifest: storageCases()[name].text, Services: services[name]}}
 }
 
 // storageCase is a manifest with what it mounts in a new app, and in one that version 0.5 has deployed.
@@ -124,7 +141,7 @@ func TestStorageOfANewApp(t *testing.T) {
 func TestStorageOfAnUpgradedApp(t *testing.T) {
 	t.Parallel()
 	for name, c := range storageCases() {
-		o := Options{AWS: c.aws, Deployed: releaseOf(t, c.text, Options{AWS: c.aws, Format: 14})}
+		o := Options{AWS: c.aws, Deployed: storedBy05(t, name)}
 		for range 2 {
 			m, err := Load(c.text, o)
 			if err != nil {
@@ -147,22 +164,21 @@ func TestStorageAfterAChange(t *testing.T) {
 	t.Parallel()
 	const listed = `services: {web: {volumes: ["media:/data"]}}`
 	for name, c := range map[string]struct {
-		before, text  string
-		format        uint32
-		want, refusal string
+		before              []*api.Release
+		text, want, refusal string
 	}{
-		"several copies get a new key": {before: "services: {web: {scale: 3}}",
+		"several copies get a new key": {before: releaseOf(t, "services: {web: {scale: 3}}", Options{}),
 			text: "services: {web: {scale: 3, " + efsAtMedia + "}}", want: "web's awsefs-media at /srv/media"},
-		"a renamed service": {before: mediaResource + listed, format: 14,
+		"a renamed service": {before: storedBy05(t, "efs in the rack"),
 			text: mediaResource + `services: {www: {renamedFrom: web, volumes: ["media:/data"]}}`,
 			want: "www's media at /data"},
-		"a resource takes the name of a volume": {before: listed, text: mediaResource + listed,
+		"a resource takes the name of a volume": {before: releaseOf(t, listed, Options{}), text: mediaResource + listed,
 			want: "web's media at /data", refusal: "does not mount resource media"},
-		"a volume takes the path of awsEfs": {before: "services: {web: {" + efsAtMedia + "}}",
+		"a volume takes the path of awsEfs": {before: releaseOf(t, "services: {web: {"+efsAtMedia+"}}", Options{}),
 			text: "services: {web: {volumes: [/srv/media], " + efsAtMedia + "}}",
 			want: "web's srv-media at /srv/media", refusal: "remove one of the two"},
 	} {
-		m, err := Load(c.text, Options{Deployed: releaseOf(t, c.before, Options{Format: c.format})})
+		m, err := Load(c.text, Options{Deployed: c.before})
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}

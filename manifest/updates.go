@@ -14,10 +14,6 @@ func (l *loader) updates(m *Manifest, n *tree.Node) *api.Updates {
 	if !n.Is(tree.Table) && !n.Flag(false) {
 		return nil
 	}
-	if l.lacks.docker {
-		l.MarkNotActing(n)
-		return nil
-	}
 	page := n.Get("visit")
 	u := &api.Updates{Visit: page.String("/")}
 	if _, err := url.ParseRequestURI(u.Visit); err != nil || !strings.HasPrefix(u.Visit, "/") {

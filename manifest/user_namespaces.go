@@ -10,10 +10,6 @@ func (l *loader) hostUsers(spec *api.ServiceSpec, n *tree.Node) {
 	if n == nil {
 		return
 	}
-	if l.lacks.users {
-		l.MarkNotActing(n)
-		return
-	}
 	own := n.Flag(false)
 	if why := spec.NeedsHostUsers(); own && why != "" {
 		l.Problem(n, "service %s cannot run in a user namespace, because %s", spec.Name, why).

@@ -14,9 +14,6 @@ func (l *loader) sharedVolumes(m *Manifest, declared *tree.Node) {
 		users[i] = mounts.User{Spec: &m.Services[i].Spec, Node: m.Services[i].node}
 	}
 	l.mounts.Share(users)
-	if l.lacks.order && !unshare(m) {
-		l.needsUpgrade(declared)
-	}
 	for _, f := range declared.Entries() {
 		sync := l.syncPath(f.Value)
 		if config := f.Value.Get("config"); config != nil {
@@ -30,8 +27,6 @@ func (l *loader) syncPath(volume *tree.Node) string {
 	n := volume.Get("sync")
 	switch {
 	case n == nil:
-	case l.options.Format != 0 && l.options.Format < formatSync:
-		l.Problem(n, "this rack does not know %s yet", n.Path).Hint("finish its upgrade: slipway rack upgrade --finish")
 	case volume.Get("config") == nil:
 		l.Problem(n, "%s needs a config", n.Path).Hint("add config, with the ID of a file or directory of the source")
 	case n.Text != "." && (!fileName(n.Text) || n.Text[0] == '.'):
@@ -44,9 +39,6 @@ func (l *loader) syncPath(volume *tree.Node) string {
 func (l *loader) seed(m *Manifest, volume string, id *tree.Node, sync string) {
 	i := slices.IndexFunc(m.Configs, func(c Config) bool { return c.ID == id.String("") })
 	switch {
-	case l.lacks.docker:
-		l.Problem(id, "this rack does not know %s yet", id.Path).Hint("finish its upgrade: slipway rack upgrade --finish")
-		return
 	case i < 0:
 		l.Problem(id, "config id: '%s' not found", tree.Short(tree.Source(id))).Hint(m.nearConfig(id))
 		return
@@ -64,20 +56,4 @@ func (l *loader) seed(m *Manifest, volume string, id *tree.Node, sync string) {
 			}
 		}
 	}
-}
-
-// unshare makes the declared volumes those of their service, and reports whether that changes nothing for them. Racks
-// that know no shared volumes have ignored the declaration.
-func unshare(m *Manifest) (same bool) {
-	same, owners := true, map[string]int{}
-	for i := range m.Services {
-		for j := range m.Services[i].Spec.Volumes {
-			if v := &m.Services[i].Spec.Volumes[j]; v.Shared {
-				owner, known := owners[v.Name]
-				same = same && v.Sub == "" && (!known || owner == i)
-				owners[v.Name], v.Shared = i, false
-			}
-		}
-	}
-	return same
 }

@@ -18,7 +18,7 @@ import (
 // newGit returns what makes apps follow their repositories.
 func (s *Server) newGit(secrets *secrets.Box) *git.Runner {
 	return git.New(git.Config{
-		Store: s.store, Secrets: secrets, Rack: s.control, Read: s.uploadReader(), Dir: filepath.Join(s.cfg.Dir, "git"),
+		Store: s.store, Secrets: secrets, Rack: s.control, Read: s.cfg.ReadUpload, Dir: filepath.Join(s.cfg.Dir, "git"),
 		Console: s.consoleURL, Dial: s.cfg.DialGit, Fetch: s.cfg.FetchCommit, Rand: randomSeed, Log: s.cfg.Log,
 		As: actAs,
 	})

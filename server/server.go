@@ -341,7 +341,7 @@ func (s *Server) newControl() *control.Server {
 		ReadStore: s.readStore, ImageEnv: s.registry.Env, ImageVolumes: s.registry.Volumes,
 		NewAuthority: s.authority.replacement, Images: images{s.registry}, Backups: s.backups, Loads: s.dispatch.Loads,
 		Balancers: s.dispatch.Balancers, Canaries: s.canaries, Confirmed: s.dispatch.Confirmed,
-		ReadUpload:       s.uploadReader(),
+		ReadUpload:       s.cfg.ReadUpload,
 		Uploads:          filepath.Join(s.cfg.Dir, "console"), // emptied at each start
 		Archives:         s.archives,
 		Disks:            s.disks,

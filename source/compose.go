@@ -39,7 +39,7 @@ func readCompose(ctx context.Context, s Terminal, r Request, file string) (m Man
 	o := compose.Options{
 		Dir: r.Dir, File: file, Profiles: r.Compose.Profiles, UpdateEnv: r.Compose.UpdateEnv, Committed: r.Compose.Pushed,
 		App: string(r.App), NotHTTP: r.Compose.NotHTTP, Upload: r.Upload, Shell: r.variables(s),
-		Previous: newest.Manifest, Env: newest.Env, OlderRack: newest.Format != 0 && newest.Format < syncFormat,
+		Previous: newest.Manifest, Env: newest.Env,
 	}
 	if r.local() {
 		o.Git = gitIn(ctx, s, r.Dir)

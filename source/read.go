@@ -36,12 +36,7 @@ type Request struct {
 type Release struct {
 	ID, Manifest string
 	Env          map[string]string
-	// Format is the rack's format; 0 stands for the newest.
-	Format uint32
 }
-
-// syncFormat is the first format of a rack that updates the source's files in volumes.
-const syncFormat = 14
 
 // ErrComposeFlags is in the error for flags that only Compose files take.
 var ErrComposeFlags = errors.New("--profile and --update-env are for Compose files")
@@ -80,23 +75,18 @@ func Read(ctx context.Context, s Terminal, r Request) (m ManifestFile, err error
 func (r *Request) Ask(ctx context.Context, rack *client.Client) (err error) {
 	app := r.App
 	r.Earlier = func() (Release, error) {
-		upgrade, _ := rack.PlanUpgrade(ctx) // without an answer, the rack itself refuses what it cannot do
 		release, err := rack.Release(ctx, app, "")
 		if api.CodeOf(err) == api.CodeNotFound {
-			return Release{ID: "none", Format: upgrade.Format}, nil
+			return Release{ID: "none"}, nil
 		}
 		if err != nil {
 			return Release{}, err
 		}
 		env, _, err := rack.Env(ctx, app, string(release.ID))
-		return Release{ID: string(release.ID), Manifest: release.Manifest, Env: env, Format: upgrade.Format}, err
+		return Release{ID: string(release.ID), Manifest: release.Manifest, Env: env}, err
 	}
 	r.Known, err = rack.Manifest(ctx, app)
 	if api.CodeOf(err) == api.CodeNotFound {
-		return nil
-	}
-	if client.WithoutOperations(err) { // a rack that is too old to answer still deploys manifests and Compose files
-		r.Known, r.FilesOnly = api.ManifestInfo{}, true
 		return nil
 	}
 	return err

@@ -152,7 +152,7 @@ func (s *Server) checkBuild(
 		err = s.checkPromotable(ctx, v, build)
 	}
 	if err == nil {
-		build.Options.Consent = releases.StoredConsent(v, cmp.Or(build.Options.Consent, pb.Consent(ctx)))
+		build.Options.Consent = releases.StoredConsent(cmp.Or(build.Options.Consent, pb.Consent(ctx)))
 	}
 	if err == nil && build.Options.Promote {
 		err = s.reviewBuild(v, a, build, r)

@@ -286,7 +286,7 @@ func (rn *Runner) describeServices(v *state.View, a *api.App, p *state.Proposal,
 			specs[i].Scale = service.Scaled(specs[i].Scale)
 		}
 		hasCopies := r.Services[i].Scale.Count > 0 || specs[i].Scale.Count > 0 || specs[i].Scale.Idle > 0
-		if hasCopies && p.Change.From != "" && v.Format() >= state.FormatV05 {
+		if hasCopies && p.Change.From != "" {
 			p.Runs = append(p.Runs, specs[i].Name)
 		}
 	}

@@ -143,10 +143,7 @@ func (p *heldPromotion) with(own []api.ManifestChange) (*api.Build, bool) {
 		return nil, false
 	}
 	b := *p.copied
-	b.Stored = p.view.StoredWithBuild(&held)
-	if p.view.Format() >= state.FormatV05 {
-		b.Notes = notes
-	}
+	b.Stored, b.Notes = p.view.StoredWithBuild(&held), notes
 	if held.Manifest == b.Manifest {
 		return &b, true
 	}
@@ -187,7 +184,7 @@ func (p *heldPromotion) fillImages(b *api.Build) bool {
 		switch {
 		case image.Digest != "":
 			b.Images[spec.Name] = image
-		case spec.Resource != "" && p.view.Format() >= state.FormatV06: // the deployment pulls it
+		case spec.Resource != "": // the deployment pulls it
 			delete(b.Images, spec.Name)
 		default:
 			return false

@@ -10,7 +10,6 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
-	"slipway/server/releases"
 	"slipway/server/term"
 )
 
@@ -205,7 +204,7 @@ func (rn *Runner) proposeAutomatically(ctx context.Context, v *state.View, a *ap
 	p := NewProposal(api.NewIDs(rn.cfg.Rand()).Proposal(), a, Author{Name: "rack"},
 		api.ProposedChange{Kind: api.ProposePromotion, From: b.App})
 	p.Build, p.Basis = b.ID, v.Basis(a, &p.Change)
-	p.Consent = releases.StoredConsent(v, api.ConsentHold)
+	p.Consent = api.ConsentHold
 	if err := rn.Describe(ctx, v, a, p); term.Temporary(err) {
 		return err
 	} else if err != nil {

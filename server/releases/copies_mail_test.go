@@ -5,7 +5,6 @@ import (
 
 	"slipway/api"
 	"slipway/manifest"
-	"slipway/raftstore/state"
 )
 
 func TestATrialGetsNoMailProvider(t *testing.T) {
@@ -18,7 +17,7 @@ func TestATrialGetsNoMailProvider(t *testing.T) {
 }
 
 func TestMailSettingsNeitherEnlargeNorBreakARelease(t *testing.T) {
-	o := manifest.Options{Format: state.FormatNewest, Env: map[string]string{"SMTP_HOST": "a.example", "MAIL_HOST": "b.example"}}
+	o := manifest.Options{Env: map[string]string{"SMTP_HOST": "a.example", "MAIL_HOST": "b.example"}}
 	for text, stored := range map[string]int{
 		`services: {web: {image: app, environment: ["*"]}}`:                                                            0,
 		`services: {web: {image: app, command: "send ${SMTP_HOST}"}}`:                                                  1,

@@ -140,7 +140,7 @@ func KeepOwnDefaults(v *state.View, b *api.Build, images map[api.ServiceName]api
 		}
 		if image := imageCalled(v, a, spec.Name, own); image.Digest != "" {
 			spec.Image, images[spec.Name] = own, image
-		} else if spec.Resource != "" && v.Format() >= state.FormatV06 { // the deployment pulls it
+		} else if spec.Resource != "" { // the deployment pulls it
 			spec.Image = own
 			delete(images, spec.Name)
 		}

@@ -57,11 +57,9 @@ func Plan(v *state.View, next Candidate) *api.DeploymentPlan {
 	if active, ok := v.Release(plan.From); ok && len(publicServices(next.Release)) == 0 {
 		plan.Offline = publicServices(active)
 	}
-	if v.Format() >= state.FormatV06 {
-		planCommands(v, plan, running, next)
-		if next.Back && slices.ContainsFunc(running, func(r *api.Release) bool { return r.Build != next.Release.Build }) {
-			plan.Migration = crossedMigration(v, next.Release)
-		}
+	planCommands(v, plan, running, next)
+	if next.Back && slices.ContainsFunc(running, func(r *api.Release) bool { return r.Build != next.Release.Build }) {
+		plan.Migration = crossedMigration(v, next.Release)
 	}
 	return plan
 }
@@ -123,10 +121,7 @@ func planService(v *state.View, running []*api.Release, next Candidate, spec *ap
 	case !runs:
 		planned.Action = api.PlanStart
 	case restarts:
-		planned.Action = api.PlanRestart
-		if v.Format() >= state.FormatV06 {
-			planned.Downtime = downtime(v, running[0], spec)
-		}
+		planned.Action, planned.Downtime = api.PlanRestart, downtime(v, running[0], spec)
 	case len(planned.Changes) > 0:
 		planned.Action = api.PlanUpdate
 	default:

@@ -11,7 +11,6 @@ import (
 	"slipway/api/pb"
 	"slipway/manifest"
 	"slipway/raftstore/state"
-	"slipway/raftstore/state/statetest"
 )
 
 const (
@@ -188,22 +187,6 @@ func TestConsentCoversOnlyTheHookThatWasShown(t *testing.T) {
 	}
 	if d := p.begin(shown); !d.Plan.Destructive() || Plan(p.View(), shown).Destructive() {
 		t.Error("a hook that is already being deployed needs consent again")
-	}
-}
-
-func TestPlanIsReadableUntilTheUpgradeIsFinished(t *testing.T) {
-	p := &plannedApp{Rack: statetest.NewWith(t, statetest.Options{Tick: time.Second, PreviousFormat: true})}
-	p.Must(state.CreateApp{App: api.App{Name: "shop"}},
-		state.RegisterNode{Node: api.Node{ID: "n1", Name: "n1", Capacity: api.Amount{CPU: 1, Memory: 1}}})
-	singleton := func(text string) string { return strings.Replace(text, "app", "app, singleton: true", 1) }
-	p.deploy(p.release(t, "shop", derived(singleton(withHook("up")))))
-	next := p.release(t, "shop", derived(singleton(withHook("up"))+nightly))
-	if got := Plan(p.View(), next).Lines(); len(got) != 1 {
-		t.Errorf("in the previous format: %+v", got)
-	}
-	p.FinishUpgrade()
-	if plan := Plan(p.View(), next); plan.Destructive() || len(plan.Lines()) != 4 || plan.Hooks[0].Action != api.PlanKeep {
-		t.Errorf("after the upgrade:\n%s", planText(plan))
 	}
 }
 

@@ -10,11 +10,8 @@ import (
 )
 
 // Review plans a deployment, and decides whether it may begin with a consent. hold means that it must wait for approval
-// in a proposal. The error refuses it, and has api.ReasonNeedsConsent. The plan is nil while the rack cannot store one.
+// in a proposal. The error refuses it, and has api.ReasonNeedsConsent.
 func Review(v *state.View, next Candidate, consent api.Consent) (plan *api.DeploymentPlan, hold bool, err error) {
-	if v.Format() < state.FormatV05 {
-		return nil, false, nil
-	}
 	plan = Plan(v, next)
 	a, ok := v.App(next.Release.App)
 	switch {
@@ -37,11 +34,8 @@ func Review(v *state.View, next Candidate, consent api.Consent) (plan *api.Deplo
 const consentMax = 64
 
 // StoredConsent returns the consent that a build or a proposal keeps for its deployment.
-func StoredConsent(v *state.View, c api.Consent) api.Consent {
-	switch {
-	case v.Format() < state.FormatV05:
-		return api.ConsentNone
-	case len(c) > consentMax:
+func StoredConsent(c api.Consent) api.Consent {
+	if len(c) > consentMax {
 		return api.ConsentAsk
 	}
 	return c

@@ -21,7 +21,7 @@ func PullOptions(v *state.View, b *api.Build) api.PullOptions {
 		Kept:    WithKeptImages(v, b, nil),
 		Known:   append(RecentPulls(v, b.App), publicPulls(v, b.App)...),
 		Mirrors: v.Settings().RegistryMirrors,
-		Report:  v.Format() >= state.FormatV05,
+		Report:  true,
 	}
 	if running := runningBuild(v, b.App); running != nil && b.Options.KeepImages {
 		o.KeptBases = running.Pulls

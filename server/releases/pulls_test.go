@@ -84,8 +84,4 @@ func TestWhichPullsABuildKnows(t *testing.T) {
 			t.Error("pulls are not reported")
 		}
 	}
-	unfinished := statetest.NewWith(t, statetest.Options{PreviousFormat: true})
-	if PullOptions(unfinished.View(), &api.Build{App: "shop"}).Report {
-		t.Error("pulls are reported before the format is raised")
-	}
 }

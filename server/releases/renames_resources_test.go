@@ -12,9 +12,6 @@ import (
 func TestARenamedDatabaseKeepsItsPoolerAndImages(t *testing.T) {
 	const text = `resources: {my_db: {type: postgres, renamedFrom: old, options: {pooler: true}}}
 services: {web: {image: app, resources: [my_db]}}`
-	if _, err := manifest.Load(text, manifest.Options{Format: 13}); err == nil {
-		t.Error("a rack whose upgrade is not finished accepts renamedFrom")
-	}
 	stored := storedNames{"my-db": "old"}
 	m, err := manifest.Load(text, manifest.Options{StoredAs: stored, Passwords: map[api.ResourceName]string{"old": "pw"}})
 	if err != nil {

@@ -32,8 +32,6 @@ type Options struct {
 	Committed bool
 	// Upload says that Dir is a copy on a server. It has no git, and the paths outside it are not those of the user.
 	Upload bool
-	// OlderRack says that the rack still has the format of 0.4.0 or earlier, so it cannot update files in volumes.
-	OlderRack bool
 
 	// App is the name of the app, Env has its variables, and Previous is its newest manifest. All are empty if there is
 	// no app yet, or no rack to ask.

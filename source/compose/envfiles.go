@@ -85,10 +85,6 @@ func (c *converter) unmarshalEnv(at place, text string, lookup dotenv.LookupFn) 
 		if value, ok := lookup(name); ok || defined[name] || !rackVariable.MatchString(name) {
 			return value, ok
 		}
-		if c.options.OlderRack {
-			c.warn(at, "this rack does not fill in ${%s} in env files; write it under environment, or upgrade the rack", name)
-			return "", false
-		}
 		return "${" + name + "}", true
 	})
 }

@@ -43,8 +43,6 @@ func (c *converter) newVolume(at place, p *hostPath, found content, above string
 			c.memory.Synced[p.key()] = mode
 		}
 	case !p.written:
-	case c.options.OlderRack && found.isSource():
-		c.memory.Seeds = appendNew(c.memory.Seeds, p.key())
 	case needed:
 		p.volume += "/" + syncedName
 		c.memory.Synced[p.key()] = syncAlways
@@ -131,7 +129,7 @@ func (c *converter) sourceOf(volume string) (rel, sync string) {
 		case found.missing, found.isFile && inside == "":
 		case mode == "" && found.fits():
 			return rel, ""
-		case mode == syncAlways, mode == syncIfSource && found.isSource() && !c.options.OlderRack:
+		case mode == syncAlways, mode == syncIfSource && found.isSource():
 			return rel, path.Clean(inside)
 		}
 	}
@@ -174,8 +172,6 @@ func (c *converter) whyCopied(p *hostPath, found content, wasFiles bool) string 
 	case !found.isFile && !found.isSource() && !wasFiles:
 	case slices.ContainsFunc(p.users, func(name string) bool { return isGlobal(c.project.Services[name]) }):
 		return "a service that runs on every node cannot share a volume"
-	case c.options.OlderRack && (found.isFile || wasFiles || p.rel == "." || settingsPath.MatchString(p.target)):
-		return "the rack needs an upgrade to keep it"
 	case wasFiles && !c.joinUsers(p, found):
 		return "its services already have separate volumes, which cannot be joined"
 	}

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"slipway/api"
-	"slipway/manifest"
 )
 
 // volumes lists the volumes of a service as NAME/SUB:PATH:SYNC.
@@ -60,19 +59,6 @@ x-compose:
 	contains(t, d.Manifest, "config: storage")
 	contains(t, strings.Join(d.Warnings, "\n"), "./config keeps what is written", "a copy of ./both", "cannot be joined")
 	equal(t, deploy(t, d.next(dir)).Manifest, d.Manifest)
-}
-
-func TestAnOlderRackGetsAManifestThatItReads(t *testing.T) {
-	dir := project(t, "services:\n  web: {image: web, volumes: [./site:/site, ./a.ini:/a.ini]}\n-- site/a --\n-- a.ini --\n")
-	d := deploy(t, Options{Dir: dir, OlderRack: true})
-	if _, err := manifest.Load(d.Manifest, manifest.Options{Format: 13}); err != nil {
-		t.Fatal(err)
-	}
-	equal(t, len(d.Warnings), 2)
-	upgraded := deploy(t, d.next(dir))
-	equal(t, upgraded.volumes(t, "web"), []string{"site/:/site:", "a.ini/files:/a.ini:files"})
-	_, err := manifest.Load(upgraded.Manifest, manifest.Options{Format: 13})
-	contains(t, fmt.Sprint(err), "does not know volumes.a.ini.sync yet")
 }
 
 func TestIgnoredFilesAreThoseOfGit(t *testing.T) {

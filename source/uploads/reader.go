@@ -19,8 +19,6 @@ type Upload struct {
 	// Alone means that the upload is a single file. Nobody has such a Compose file in a repository, so the rack holds
 	// its manifest.
 	Alone bool
-	// Format is the rack's format; 0 stands for the newest.
-	Format uint32
 	// Earlier returns the newest manifest of the app, and its variables with those that were just given.
 	Earlier func() (manifest string, env map[string]string, err error)
 	// Manifest says where the manifest of the app is. Changes are for a source that has none.

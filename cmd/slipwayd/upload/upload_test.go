@@ -129,8 +129,4 @@ func TestAWrittenDirectoryKeepsItsData(t *testing.T) {
 	if src, err := Read(t.Context(), u); err != nil || !strings.Contains(src.Manifest, "sync: files") {
 		t.Errorf("%+v: %v", src, err)
 	}
-	u.Format = 13
-	if src, err := Read(t.Context(), u); err != nil || strings.Contains(src.Manifest, "sync:") {
-		t.Errorf("the manifest for a rack with an older format is %+v: %v", src, err)
-	}
 }

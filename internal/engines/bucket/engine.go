@@ -20,7 +20,7 @@ const PublicVariable = "BUCKET_PUBLIC"
 // Bucket returns the type s3.
 func Bucket() *engine.Engine {
 	return &engine.Engine{
-		Type: api.TypeBucket, Title: "Bucket (S3)", Family: api.TypeBucket, DefaultName: "files", Late: true,
+		Type: api.TypeBucket, Title: "Bucket (S3)", Family: api.TypeBucket, DefaultName: "files",
 		Image: api.BoxImage,
 
 		Scheme: "s3", Port: Port, User: "app", Data: "/data", Memory: 128 * api.MiB,

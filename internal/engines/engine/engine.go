@@ -17,8 +17,6 @@ type Engine struct {
 	Family string
 	// DefaultName is the name of a resource that is added without one.
 	DefaultName api.ResourceName
-	// Late means that racks run the type only from state.FormatPlaces on.
-	Late bool
 	// Cache means that the server holds all its data in memory.
 	Cache bool
 	// FillsUp means that the server refuses writes at a memory limit of its own, which Tools.Memory shows.

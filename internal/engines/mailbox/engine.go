@@ -13,7 +13,7 @@ const port = 1025
 // Mailbox returns the type smtp.
 func Mailbox() *engine.Engine {
 	return &engine.Engine{
-		Type: api.TypeMailbox, Title: "Mail (SMTP)", Family: api.TypeMailbox, DefaultName: "mail", Late: true,
+		Type: api.TypeMailbox, Title: "Mail (SMTP)", Family: api.TypeMailbox, DefaultName: "mail",
 		Image: api.BoxImage,
 
 		Scheme: "smtp", Port: port, NoPassword: true, Memory: 64 * api.MiB, Options: []string{"cpu", "limit", "mem"},

@@ -14,7 +14,7 @@ import (
 // address of its process changes, so clients must not follow what the set says of itself.
 func MongoDB() *engine.Engine {
 	return &engine.Engine{
-		Type: "mongodb", Title: "MongoDB", Family: "mongodb", DefaultName: "mongodb", Late: true,
+		Type: "mongodb", Title: "MongoDB", Family: "mongodb", DefaultName: "mongodb",
 		Image: "mongo", Version: upstream.DefaultTag("mongo"), Images: []string{"mongo"},
 
 		Scheme: "mongodb", Port: 27017, User: "app", Database: "app", Query: "authSource=admin&directConnection=true",

@@ -80,9 +80,6 @@ func (d deployed) keeperOf(at string) string {
 // obstacle says why storage is not what the manifest asks for, and how to change that.
 type obstacle struct{ why, fix string }
 
-// notUpgraded is the obstacle while the rack may have servers of version 0.5, whose next release would drop a volume.
-var notUpgraded = obstacle{"this rack does not support that yet", "finish its upgrade: slipway rack upgrade --finish"}
-
 // report warns of an obstacle at n. Unless the app was deployed with it, it also keeps a new build from starting.
 func (l *Loader) report(n *tree.Node, o obstacle, wasDeployed bool) {
 	l.Warn(n, "%s", o.why).Hint(o.fix)

@@ -69,8 +69,6 @@ func (l *Loader) fileSystemObstacle(spec *api.ServiceSpec, service *tree.Node, v
 			fmt.Sprintf("to share that volume, remove the resource and declare %s under volumes at the top of "+
 				"the manifest; to use the resource, mount it under volumeOptions as "+
 				"{nfs: {server: %[1]s, path: /, mountPath: PATH}}, and copy the files there", tree.Short(v.Name))}
-	case l.NoCloudVolumes:
-		return notUpgraded
 	case l.FileSystems[v.Name] == api.PlaceRack && (spec.Agent || service.Get("stateful").Flag(false)):
 		return obstacle{"the copies of a stateful service or an agent cannot share a volume of the rack",
 			"remove stateful or agent, or mount a directory of an NFS server under volumeOptions"}

@@ -114,8 +114,6 @@ func (l *Loader) optionObstacle(spec *api.ServiceSpec, kind string, n *tree.Node
 		return obstacle{"its volumeHandle names storage outside of the rack, and no NFS server", nameTheServer}
 	case kind != claim && (spec.Stateful() || spec.Agent):
 		return obstacle{"the copies of a stateful service or an agent cannot share a volume of the rack", useNFS}
-	case l.NoCloudVolumes:
-		return notUpgraded
 	}
 	return obstacle{}
 }

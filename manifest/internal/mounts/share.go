@@ -54,8 +54,6 @@ func (l *Loader) share(n *tree.Node, kind string, others []api.Mount) (m api.Mou
 		return o.ID == m.ID && o.Share != "" && o.Share != others[same].Share
 	})
 	switch {
-	case l.NoFiles:
-		l.MarkNotActing(n)
 	case !named && second >= 0:
 		l.Problem(n, "%s can be two directories of the service, %s and %s: both have this id", n.Path, others[same].Share,
 			others[second].Share).Hint("give each an id of its own, or write volumeHandle: SERVER:/DIRECTORY")

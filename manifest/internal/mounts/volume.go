@@ -29,10 +29,7 @@ var systemDirs = []string{
 type Loader struct {
 	*tree.Report
 	CheckHostPaths, AllowPrivileged bool // options of manifest.Load
-	NoFiles                         bool // the format of the rack supports no files and directories yet
 
-	// NoCloudVolumes means that the format of the rack has no volumes for the storage of Convox's clouds yet.
-	NoCloudVolumes bool
 	// FileSystems says where the resources of the type efs are.
 	FileSystems map[string]api.Place
 	// Deployed is the option of manifest.Load.
@@ -113,10 +110,6 @@ func (l *Loader) backups(spec *api.ServiceSpec, n *tree.Node) {
 
 // perCopy gives each copy its own volumes.
 func (l *Loader) perCopy(spec *api.ServiceSpec, n *tree.Node) {
-	if l.NoFiles {
-		l.MarkNotActing(n)
-		return
-	}
 	for i := range spec.Volumes {
 		spec.Volumes[i].PerCopy = spec.Volumes[i].Kept() && !spec.Agent // an agent has one copy per node anyway
 	}
@@ -128,16 +121,13 @@ func (l *Loader) perCopy(spec *api.ServiceSpec, n *tree.Node) {
 // emptyDir reads a directory that is deleted with the process. A directory in memory is a volume, for compatibility,
 // unless the init container shares it.
 func (l *Loader) emptyDir(spec *api.ServiceSpec, n *tree.Node, shared map[string]bool) {
-	m, old := directory(n), l.NoFiles
+	m := directory(n)
 	if !l.checkMount(spec, n.Get("mountPath").Or(n), m.Path) {
 		return
 	}
 	switch {
-	case m.Memory && (old || !shared[m.ID]), old && spec.Security.ReadOnlyRootFS: // or nothing would be writable
+	case m.Memory && !shared[m.ID]:
 		l.addVolume(spec, n, api.Volume{Path: m.Path, Memory: true, Size: cmp.Or(m.Size, memoryDefault)})
-		return
-	case old:
-		l.MarkNotActing(n)
 		return
 	case m.Memory:
 		m.Size = cmp.Or(m.Size, memoryDefault)

@@ -36,8 +36,6 @@ func (l *Loader) canary(spec *api.ServiceSpec, n *tree.Node) {
 			l.Problem(unused, "service %s: %s needs a canary", spec.Name,
 				unused.Path).Hint("add canary: [5, 25, 50] under deployment")
 		}
-	case l.NoBalancers:
-		l.MarkNotActing(at)
 	case !spec.Routed():
 		l.Problem(at, "service %s gets no requests from the router, so its clients can not move in steps", spec.Name).
 			Hint("remove " + at.Path)

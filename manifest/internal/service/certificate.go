@@ -12,9 +12,6 @@ const certificateLifeMin = time.Hour
 
 func (l *Loader) certificate(spec *api.ServiceSpec, n *tree.Node) {
 	text := n.Get("duration")
-	if l.NoBalancers {
-		return
-	}
 	spec.Certificate = n.Get("id").String("")
 	if text == nil {
 		return

@@ -24,10 +24,6 @@ func (l *Loader) replacement(spec *api.ServiceSpec, n *tree.Node) {
 			Hint("add singleton: true, or remove lease")
 	}
 	spec.NoLease = !lease.Flag(true)
-	if l.NoWatch {
-		l.MarkNotActing(overlap, watch)
-		return
-	}
 	spec.Overlap, spec.Watch = overlap.Flag(false), watch.Seconds(0)
 	spec.Health.Ports = n.Get("health", "ports").Flag(true) && !spec.Health.Disabled &&
 		slices.ContainsFunc(spec.Ports, func(p api.Port) bool { return p.Scheme == api.SchemeTCP })

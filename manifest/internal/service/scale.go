@@ -74,7 +74,7 @@ func (l *Loader) targets(spec *api.ServiceSpec, s *tree.Node) *api.ScaleTargets 
 		}
 		t.Latency = latency.Number(0)
 	}
-	if t == (api.ScaleTargets{}) || spec.Agent || l.NoAutoscaling || spec.Scale.Max <= spec.Scale.Min {
+	if t == (api.ScaleTargets{}) || spec.Agent || spec.Scale.Max <= spec.Scale.Min {
 		return nil
 	}
 	return &t
@@ -87,8 +87,6 @@ func (l *Loader) cooldown(t *api.ScaleTargets, n *tree.Node) {
 	case t == nil:
 		l.NotActing(n.Path)
 		l.Instead(n.Path, "it is for autoscaling; add a maximum and a target, such as targets: {cpu: 70}")
-	case l.NoWatch:
-		l.MarkNotActing(n)
 	case n.Is(tree.Table):
 		t.Cooldown = &api.Cooldown{
 			Up: n.Get("up").Seconds(0), Down: n.Get("down").Seconds(int(api.CooldownDefault.Seconds())),

@@ -18,8 +18,6 @@ type Loader struct {
 	Dialect grammar.Dialect // whose defaults apply
 	// AllowPrivileged is an option of manifest.Load.
 	AllowPrivileged bool
-	// These say what the format of the rack does not support yet. NoBalancers includes all that came with balancers.
-	NoAutoscaling, NoSleep, NoBalancers, NoWatch bool
 	// HiddenHosts is set if a host name comes from the environment.
 	HiddenHosts bool
 }

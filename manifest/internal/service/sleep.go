@@ -23,15 +23,13 @@ func (l *Loader) sleep(spec *api.ServiceSpec, s *tree.Node) {
 		l.Instead(quiet.Path, "it is for a minimum of 0, and "+grammar.SlowDown)
 	}
 	scaled := scale.Targets != nil || triggered(s) && !spec.Agent && scale.Max > 0
-	if idle == nil && (scale.Min > 0 || !scaled) || l.NoAutoscaling {
+	if idle == nil && (scale.Min > 0 || !scaled) {
 		return
 	}
 	switch wakes := spec.Routed() || scale.Targets != nil && scale.Targets.Queries != nil; {
 	case scale.Min > 0 || scale.Max == 0:
 		l.Problem(idle, "service %s: scale.idle needs a minimum of 0 and a maximum of at least 1",
 			spec.Name).Hint("write scale: {min: 0, idle: 10m}")
-	case wakes && l.NoSleep:
-		scale.Min, scale.Count = 1, 1
 	case wakes:
 		scale.Count, scale.Idle = 1, idle.Or(quiet).Seconds(idleDefault)
 		scale.Idle = min(max(scale.Idle, api.Seconds(grammar.IdleMin)), api.Seconds(grammar.IdleMax))
@@ -83,7 +81,7 @@ func (l *Loader) queries(s *tree.Node, shares map[string]int) *[]api.ScaleQuery 
 			l.Instead(q.Path, insteadOf(kind))
 		}
 	}
-	if out == nil || l.NoSleep {
+	if out == nil {
 		return nil
 	}
 	return &out
@@ -91,7 +89,7 @@ func (l *Loader) queries(s *tree.Node, shares map[string]int) *[]api.ScaleQuery 
 
 // metrics reads where the processes of a service have metrics of their own.
 func (l *Loader) metrics(spec *api.ServiceSpec, n *tree.Node) {
-	if n == nil || l.NoSleep {
+	if n == nil {
 		return
 	}
 	spec.Metrics = &api.MetricsPage{Port: n.Get("port").Number(spec.Port.Number), Path: n.Get("path").String("/metrics")}

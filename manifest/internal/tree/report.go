@@ -70,15 +70,6 @@ func (r *Report) NotActing(path string) {
 	}
 }
 
-// MarkNotActing records the same for the attributes that are set.
-func (r *Report) MarkNotActing(attributes ...*Node) {
-	for _, n := range attributes {
-		if n != nil {
-			r.NotActing(n.Path)
-		}
-	}
-}
-
 // OnlyFor records the only platform that the attribute at path is for.
 func (r *Report) OnlyFor(platform, path string) {
 	r.platforms = values.With(r.platforms, path, platform)
