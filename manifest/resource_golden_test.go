@@ -97,15 +97,17 @@ func describeResource(t *testing.T, kind, keys string) []string {
 	}
 	r := m.Resources[0]
 	s := r.Service
-	command, env := Tune(&s.Spec, s.Command, s.Spec.Scale.Ask.Memory)
-	command = WithBinaryLog(&s.Spec, command, nil)
-	if HasTLS(&s.Spec) {
-		command = AfterFiles(WithStatistics(WithTLS(command, "/key")))
+	command, env := engines.Tune(&s.Spec, s.Command, s.Spec.Scale.Ask.Memory)
+	command = engines.WithLog(&s.Spec, command, nil)
+	postgres := engines.Of("postgres")
+	if engines.HasTLS(&s.Spec) {
+		command = postgres.Archive.AfterFiles(postgres.Statistics(postgres.TLS.Command(command, "/key")))
 	}
+	_, firstSQL := postgres.FirstFile(s.Env)
 	lines := append(describeServer(t, s),
 		"url "+r.URL,
-		fmt.Sprintf("at start %q %v %q", hashScripts(command), env, hashScripts([]string{FirstSQL(s.Env)})),
-		fmt.Sprintf("at start, isolated %q", hashScripts(Isolated(kind, s.Command))),
+		fmt.Sprintf("at start %q %v %q", hashScripts(command), env, hashScripts([]string{firstSQL})),
+		fmt.Sprintf("at start, isolated %q", hashScripts(engines.Isolated(kind, s.Command))),
 		"next user "+NextLogin(kind, FirstLogin(kind, "a"), "b").User+".",
 	)
 	if r.pooler != nil {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"slipway/api"
+	"slipway/internal/engines"
 )
 
 func resourceWith(text string) (*Service, error) {
@@ -53,7 +54,7 @@ func TestTune(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		command, env := Tune(&s.Spec, s.Command, s.Spec.Scale.Ask.Memory)
+		command, env := engines.Tune(&s.Spec, s.Command, s.Spec.Scale.Ask.Memory)
 		if got := strings.Join(command, " "); !strings.HasSuffix(got, ends) || ends == "" && got != "" {
 			t.Errorf("%s starts with %q, want %q at its end", text, got, ends)
 		}
@@ -84,7 +85,7 @@ func TestBadSettings(t *testing.T) {
 // TestAnIsolatedPostgresRunsNoWorkers: what a subscription applied during an upgrade would be lost. The last flag wins.
 func TestAnIsolatedPostgresRunsNoWorkers(t *testing.T) {
 	for _, kind := range []string{"postgres", "postgis"} {
-		got := Isolated(kind, []string{"postgres", "-c", "max_worker_processes=16"})
+		got := engines.Isolated(kind, []string{"postgres", "-c", "max_worker_processes=16"})
 		if slices.Index(got, "max_worker_processes=0") < slices.Index(got, "max_worker_processes=16") {
 			t.Errorf("%s starts with %q", kind, got)
 		}

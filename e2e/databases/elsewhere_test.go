@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"slipway/e2e/need"
-	"slipway/manifest/tools"
+	"slipway/internal/engines"
 )
 
 // TestBetween: data go to a database elsewhere and come from there, where the user is no superuser and objects have other
@@ -29,22 +29,22 @@ func TestBetween(t *testing.T) {
 			t.Parallel()
 			s := start(t, kind)
 			s.must(s.tools.Console, c.prepare+"CREATE TABLE a AS SELECT 1 n; CREATE VIEW v AS SELECT n FROM a;")
-			there, err := tools.Elsewhere(kind, c.url)
+			there, err := engines.Elsewhere(kind, c.url)
 			if err != nil {
 				t.Fatal(err)
 			}
 			out, count := s.tools.Between(true)
 			in, _ := s.tools.Between(false)
-			s.must(out, tools.Login(there))
+			s.must(out, engines.LoginText(there))
 			if got := s.must(c.far, "INSERT INTO a VALUES (2); SELECT count(*) FROM v"); got != "2\n" {
 				t.Errorf("elsewhere there are %q rows", got)
 			}
-			if got := s.must(count, tools.Login(there)); got != c.row+"1\n=\n"+c.row+"2\n" {
+			if got := s.must(count, engines.LoginText(there)); got != c.row+"1\n=\n"+c.row+"2\n" {
 				t.Errorf("the counts are %q", got)
 			}
-			s.must(in, tools.Login(there))
+			s.must(in, engines.LoginText(there))
 			s.answers("SELECT count(*) FROM a", "2")
-			s.fails(in, strings.Replace(tools.Login(there), "away", "wrong", 1), "the dump is empty")
+			s.fails(in, strings.Replace(engines.LoginText(there), "away", "wrong", 1), "the dump is empty")
 			s.answers("SELECT count(*) FROM a", "2")
 		})
 	}

@@ -78,9 +78,13 @@ func backupScriptOf(t *testing.T, release programs.Release, kind string) string 
 	if release.Format < state.FormatVolumes {
 		script = "Export"
 	}
+	pkg, tools := "slipway/internal/engines", "engines.Of(os.Args[1]).Tools()"
+	if release.Format < state.FormatV06 {
+		pkg, tools = "slipway/manifest", "manifest.ToolsOf(os.Args[1])"
+	}
 	program := `package main
-import ("os"; "slipway/manifest")
-func main() { os.Stdout.WriteString(manifest.ToolsOf(os.Args[1]).` + script + `) }`
+import ("os"; "` + pkg + `")
+func main() { os.Stdout.WriteString(` + tools + "." + script + `) }`
 	run := exec.Command("go", "run", "-trimpath", "script.go", kind)
 	run.Dir = release.Tree(t)
 	run.Stderr = t.Output()

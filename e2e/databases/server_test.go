@@ -157,7 +157,7 @@ func startAs(t *testing.T, kind string, v variant) *server {
 		t.Fatal(err)
 	}
 	service := m.Resources[0].Service
-	command, env := manifest.Tune(&service.Spec, service.Command, service.Spec.Scale.Ask.Memory)
+	command, env := engines.Tune(&service.Spec, service.Command, service.Spec.Scale.Ask.Memory)
 	if len(command) == 0 {
 		command = img.config.Cmd
 	}

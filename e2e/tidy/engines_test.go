@@ -19,8 +19,6 @@ var mayNameTypes = map[string]string{
 	"api/backup.go":   "it describes the backups of earlier versions",
 	"raftstore/state": "Apply must decide alike in every version, so it uses the frozen lists",
 
-	"manifest/tools":                 "it wraps the engines for the released API",
-	"manifest/resource_released.go":  "it wraps the engines for the released API",
 	"manifest/resource_box.go":       "it gives a bucket its public address",
 	"manifest/resource_pooler.go":    "PgBouncer exists only for Postgres",
 	"server/dispatch/authorities.go": "PgBouncer exists only for Postgres",
@@ -39,8 +37,8 @@ var mayNameTypes = map[string]string{
 	"server/steps/stepstest": "it makes up apps for tests",
 }
 
-// typePredicates are the released functions that decide by a list of types, or by an empty script.
-var typePredicates = []string{"api.CanHaveStandbys", "api.HasArchive", "api.HasBinaryLog", "manifest.ToolsOf"}
+// typePredicates are the functions that decide by a frozen list of types.
+var typePredicates = []string{"api.CanHaveStandbys", "api.HasArchive", "api.HasBinaryLog"}
 
 // namedTypes lists where a file names a type, imports its package, or calls one of typePredicates. The bucket and the
 // mailbox are features of the rack as well, so their names do not count.

@@ -23,7 +23,7 @@ func joinedScripts() map[string]string {
 	}
 	addCommand("pooler", postgres.PoolerCommand())
 	addCommand("pooler-tls", postgres.PoolerWithTLS(postgres.PoolerCommand(), "key"))
-	addCommand("after-files", postgres.AfterFiles(nil))
+	addCommand("after-files", postgres.Postgres().Archive.AfterFiles(nil))
 	for _, e := range All() {
 		if e.Type != e.Family { // its scripts differ only in the login, with which each begins
 			scripts[e.Type+".Ready"] = e.Tools().Ready

@@ -11,7 +11,6 @@ import (
 	"slipway/api/managed"
 	"slipway/api/pb"
 	"slipway/internal/engines"
-	"slipway/manifest/tools"
 	"slipway/raftstore/state"
 	"slipway/server/panics"
 )
@@ -156,7 +155,7 @@ func (s *Server) newClient(
 	if err != nil {
 		return nil, err
 	}
-	env, err := tools.Elsewhere(kind.Plain, kind.URL(r.Address, password))
+	env, err := engines.Elsewhere(kind.Plain, kind.URL(r.Address, password))
 	if err != nil {
 		return nil, err
 	}

@@ -54,8 +54,8 @@ func rehearse(a *api.Assignment, p *api.Process, passwords map[api.ResourceName]
 	if flag := engines.Of(a.Spec.Resource).Tools().LocksFlag; flag != "" {
 		a.Command = append(a.Command, flag)
 	}
-	if p.Run.Rehearsal.Files {
-		a.Command = manifest.AfterFiles(a.Command)
+	if afterFiles := engines.Of(a.Spec.Resource).Archive.AfterFiles; p.Run.Rehearsal.Files && afterFiles != nil {
+		a.Command = afterFiles(a.Command)
 	}
 	readOnly(&a.Spec)
 	if p.Rehearses() != api.RehearsesHook {

@@ -102,6 +102,10 @@ type Archive struct {
 	Log Log
 	// KeepLog returns a command with which an Official image writes the log. It is nil if the server always does.
 	KeepLog func(command []string, configs map[string]string) []string
+	// AfterFiles returns a command with which an Official image waits until its data directory has been filled from
+	// the archive, and the script FilesAreThere ends that wait. Both are empty unless base backups are files.
+	AfterFiles    func(command []string) []string
+	FilesAreThere string
 }
 
 // Log is the kind of log that an archive keeps.

@@ -77,11 +77,11 @@ func withStatistics(command []string) []string {
 	return append(shell("postgres_statistics.sh", "statistics"), explicit(command)...)
 }
 
-// FilesAreThere is the script that ends the wait of AfterFiles.
-const FilesAreThere = "touch /tmp/slipway-files"
+// filesAreThere is the script that ends the wait of afterFiles.
+const filesAreThere = "touch /tmp/slipway-files"
 
-// AfterFiles returns a command with which an official image starts only when its data directory has been filled.
-func AfterFiles(command []string) []string {
+// afterFiles returns a command with which an official image starts only when its data directory has been filled.
+func afterFiles(command []string) []string {
 	return append(shell("postgres_after_files.sh", "files"), explicit(command)...)
 }
 

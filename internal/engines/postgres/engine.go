@@ -66,7 +66,7 @@ func abilities() engine.Abilities {
 			Ability: yes, Format: engine.PostgresSQL, Load: engine.ByScript, OneDatabase: true, InTransaction: true,
 		},
 		Prove:       yes,
-		Archive:     engine.Archive{Ability: yes, Log: engine.WAL},
+		Archive:     engine.Archive{Ability: yes, Log: engine.WAL, AfterFiles: afterFiles, FilesAreThere: filesAreThere},
 		Standbys:    yes,
 		NewPassword: engine.NewPassword{Ability: yes, Alternate: Alternate},
 		Upgrade:     engine.Upgrade{Ability: yes, Isolate: isolate, TriesSchema: true, HasExtensions: true},

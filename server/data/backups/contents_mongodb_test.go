@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"slipway/api"
-	"slipway/manifest"
+	"slipway/internal/engines"
 )
 
 func number(n uint32) string { return string(binary.LittleEndian.AppendUint32(nil, n)) }
@@ -53,7 +53,7 @@ func TestProofOfDocuments(t *testing.T) {
 		b := api.Backup{Type: "mongodb"}
 		Prove(&b, func(use func(io.Reader) error) error { return use(strings.NewReader(c.dump)) },
 			Target{Shell: func(script string, _ io.Reader, out io.Writer) (err error) {
-				if script == manifest.ToolsOf(b.Type).Backup {
+				if script == engines.Of(b.Type).Tools().Backup {
 					_, err = io.WriteString(out, c.again)
 				}
 				return err

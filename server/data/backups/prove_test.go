@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"slipway/api"
-	"slipway/manifest"
-	"slipway/manifest/tools"
+	"slipway/internal/engines"
+	"slipway/internal/engines/engine"
 	"slipway/server/data/helper"
 )
 
@@ -48,7 +48,7 @@ func proved(kind, dump string, load error, again string) api.Backup {
 			if load != nil || out == nil {
 				return load
 			}
-			if script == manifest.ToolsOf(kind).Count {
+			if script == engines.Of(kind).Tools().Count {
 				again, _, _ = strings.Cut(again, "dump|")
 			}
 			_, err := io.WriteString(out, again)
@@ -97,7 +97,7 @@ func TestOnlyWhatWasComparedIsProved(t *testing.T) {
 		status     api.BackupStatus
 		says       string
 	}{
-		{"postgres", postgresSample, &helper.ExitError{Code: tools.ExitRefused, Stderr: "no such role"}, postgresSample, api.BackupDamaged, "no such role"},
+		{"postgres", postgresSample, &helper.ExitError{Code: engine.ExitRefused, Stderr: "no such role"}, postgresSample, api.BackupDamaged, "no such role"},
 		{"postgres", postgresSample, &helper.ExitError{Code: 137}, postgresSample, api.BackupUntried, "code 137"},
 		{"postgres", postgresSample, errors.New("the node is gone"), postgresSample, api.BackupUntried, "the node is gone"},
 		{"postgres", postgresSample, nil, "", api.BackupUntried, "nothing was compared"},

@@ -14,7 +14,6 @@ import (
 	"slipway/api"
 	"slipway/internal/engines"
 	"slipway/internal/engines/engine"
-	"slipway/manifest"
 	"slipway/raftstore/state"
 	"slipway/server/data/helper"
 	"slipway/server/panics"
@@ -108,8 +107,8 @@ func (r *rehearsal) fillWithFiles(
 	if err := r.Archives.Load(ctx, point, into); err != nil {
 		return fmt.Errorf("copy its files from the archive: %w", err)
 	}
-	ready := engines.Of(spec.Resource).Tools().Ready
-	return helper.Shell(ctx, r.Agents, into, manifest.FilesAreThere+"\n"+ready, nil, nil)
+	e := engines.Of(spec.Resource)
+	return helper.Shell(ctx, r.Agents, into, e.Archive.FilesAreThere+"\n"+e.Tools().Ready, nil, nil)
 }
 
 // fill waits until a copy accepts connections, and gives it the data of source, which may be nil. It only reads there.

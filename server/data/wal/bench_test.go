@@ -11,7 +11,7 @@ import (
 
 	"slipway/api"
 	"slipway/e2e/bench"
-	"slipway/manifest"
+	"slipway/internal/engines"
 	"slipway/server/data/backups"
 )
 
@@ -43,7 +43,7 @@ func (l *leader) dump(db *server) api.Bytes {
 	l.check(err)
 	file := &meter{w: io.Discard, limit: api.TiB}
 	l.check(backups.Write(file, key.Recipient(),
-		func(w io.Writer) error { return db.shell(l.t.Context(), manifest.ToolsOf("postgres").Backup, nil, w) },
+		func(w io.Writer) error { return db.shell(l.t.Context(), engines.Of("postgres").Tools().Backup, nil, w) },
 		func() (map[string]int64, error) { return map[string]int64{}, nil }))
 	return file.n
 }

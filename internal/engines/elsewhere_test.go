@@ -1,4 +1,4 @@
-package tools
+package engines
 
 import (
 	"os"
@@ -13,20 +13,19 @@ func TestElsewhere(t *testing.T) {
 	const program = "#!/bin/sh\necho \"$(basename \"$0\") $* $PGHOST:$PGPORT $PGSSLMODE $PGUSER$MYSQL_PWD$REDISCLI_AUTH\"\n"
 	for _, c := range []struct {
 		kind, url string
-		tools     Tools
 		programs  string
 		console   string
 		export    string
 	}{
-		{"postgres", "postgres://app:secret@db.test:5432/shop?sslmode=require", Postgres(), "psql pg_dump",
+		{"postgres", "postgres://app:secret@db.test:5432/shop?sslmode=require", "psql pg_dump",
 			"psql shop db.test:5432 require app", "pg_dump --no-owner --no-acl shop db.test:5432 require app"},
-		{"mysql", "mysql://app:secret@db.test:3306/shop", MySQL("MYSQL"), "mysql mysqldump",
+		{"mysql", "mysql://app:secret@db.test:3306/shop", "mysql mysqldump",
 			"mysql -uapp -hdb.test -P3306 --default-character-set=utf8mb4 shop :  secret", "mysqldump -uapp -hdb.test -P3306 --set-gtid-purged=OFF "},
-		{"mariadb", "mysql://app:secret@db.test:3306/shop", MySQL("MARIADB"), "mariadb mariadb-dump",
+		{"mariadb", "mysql://app:secret@db.test:3306/shop", "mariadb mariadb-dump",
 			"mariadb -uapp -hdb.test -P3306 --ssl --skip-ssl-verify-server-cert --default-character-set=utf8mb4 shop :  secret", "mariadb-dump -uapp -hdb.test -P3306 --ssl "},
-		{"redis", "redis://cache.test:6379/0", Redis("redis-server", "redis-cli"), "redis-cli",
+		{"redis", "redis://cache.test:6379/0", "redis-cli",
 			"redis-cli -h cache.test -p 6379 : ", ""},
-		{"valkey", "rediss://:secret@cache.test:6379/0", Redis("valkey-server", "valkey-cli"), "valkey-cli",
+		{"valkey", "rediss://:secret@cache.test:6379/0", "valkey-cli",
 			"valkey-cli -h cache.test -p 6379 --tls --insecure :  secret", ""},
 	} {
 		dir := t.TempDir()
@@ -51,10 +50,10 @@ func TestElsewhere(t *testing.T) {
 			}
 			return string(out)
 		}
-		if got := run(c.tools.Console); strings.TrimSpace(got) != strings.TrimSpace(c.console) {
+		if got := run(Of(c.kind).Tools().Console); strings.TrimSpace(got) != strings.TrimSpace(c.console) {
 			t.Errorf("the console of %s runs %q, want %q", c.kind, got, c.console)
 		}
-		if got := run(c.tools.Export); c.export != "" && !strings.HasPrefix(got, c.export) {
+		if got := run(Of(c.kind).Tools().Export); c.export != "" && !strings.HasPrefix(got, c.export) {
 			t.Errorf("the export of %s runs %q, want %q", c.kind, got, c.export)
 		}
 	}

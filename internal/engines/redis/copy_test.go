@@ -1,4 +1,4 @@
-package manifest
+package redis
 
 import (
 	"os"
@@ -27,7 +27,7 @@ func TestACopyOfACacheEnds(t *testing.T) {
 			return string(b), strings.Contains(string(b), text)
 		})
 	}
-	cmd := exec.Command("sh", "-c", ToolsOf("redis").Copy)
+	cmd := exec.Command("sh", "-c", Redis().Tools().Copy)
 	cmd.Env = []string{"PATH=" + dir + ":/usr/bin:/bin"}
 	cmd.Stdin = strings.NewReader("cache.shop 6379 secret\n")
 	if err := cmd.Start(); err != nil {
