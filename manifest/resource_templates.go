@@ -23,11 +23,8 @@ func optionsOf(kind string) []string { return engines.Of(kind).Options }
 
 // runs reports whether the rack runs a resource, or keeps its mailbox ready.
 func (l *loader) runs(r *Resource) bool {
-	switch _, known := engines.ByType(r.Kind()); {
-	case !known, r.Given && r.Kind() != api.TypeMailbox, r.Managed != "":
-		return false
-	}
-	return l.hasImage(r)
+	_, known := engines.ByType(r.Kind())
+	return known && (!r.Given || r.Kind() == api.TypeMailbox) && r.Managed == "" && l.hasImage(r)
 }
 
 // hasImage reports whether the rack has the image of a resource, or can get it.

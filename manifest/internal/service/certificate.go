@@ -11,8 +11,8 @@ import (
 const certificateLifeMin = time.Hour
 
 func (l *Loader) certificate(spec *api.ServiceSpec, n *tree.Node) {
-	text := n.Get("duration")
 	spec.Certificate = n.Get("id").String("")
+	text := n.Get("duration")
 	if text == nil {
 		return
 	}
