@@ -20,9 +20,7 @@ type memory struct {
 	// EnvFiles has the variable of the app for each name in each file.
 	EnvFiles map[string]map[string]string `yaml:"envFiles,omitempty"`
 	Secrets  map[string]secretMemory      `yaml:"secrets,omitempty"`
-	// Seeds are the paths whose volumes start with their files and never get later ones, as in 0.4.0.
-	Seeds []string `yaml:"seeds,omitempty"`
-	// Synced are the paths whose volumes receive the source's changes at each deployment.
+	// Synced says when the volume of each path receives the source's files.
 	Synced map[string]syncMode `yaml:"synced,omitempty"`
 	// TCP has the ports of each service that were found not to speak HTTP.
 	TCP map[string][]uint32 `yaml:"tcp,omitempty"`
@@ -60,11 +58,15 @@ func recall(manifest string) *memory {
 	if yaml.Unmarshal([]byte(manifest), &doc) != nil {
 		return m
 	}
-	var read memory
+	var read struct {
+		memory `yaml:",inline"`
+		// Seeds is how versions up to 0.6 listed the paths with syncOnce.
+		Seeds []string `yaml:"seeds"`
+	}
 	if n, ok := doc[memoryKey]; !ok || n.Decode(&read) != nil {
 		return m
 	}
-	m.Files, m.Seeds, m.Closed = read.Files, read.Seeds, read.Closed
+	m.Files, m.Closed = read.Files, read.Closed
 	maps.Copy(m.TCP, read.TCP)
 	var services map[string]struct {
 		Port    string
@@ -80,6 +82,9 @@ func recall(manifest string) *memory {
 			source, _, _ := strings.Cut(entry.Value, ":")
 			m.groups.join(name, "/"+volumeName(source)) // no service has such a name
 		}
+	}
+	for _, key := range read.Seeds {
+		m.Synced[key] = syncOnce
 	}
 	maps.Copy(m.Synced, read.Synced)
 	maps.Copy(m.Volumes, read.Volumes)

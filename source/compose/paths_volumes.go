@@ -14,6 +14,9 @@ const (
 	syncAlways syncMode = "always"
 	// syncIfSource is for a directory that may also hold the data of a local run; see content.isSource.
 	syncIfSource syncMode = "if-source"
+	// syncOnce is for a volume that starts with the files and never gets later ones. No new volume has this mode. It is
+	// the empty string because version 0.6.0 understands that too.
+	syncOnce syncMode = ""
 )
 
 // syncedName is where a volume has the files of the source, so that the rack's record of them is not in the mount.
@@ -67,16 +70,23 @@ func (c *converter) newVolume(at place, p *hostPath, found content, above string
 	c.noteVolume(at, p, found.files > 0)
 }
 
+// recoverSyncMode repairs the memory of a release that a 0.4 CLI deployed. That CLI dropped Synced, but a path's place
+// in its volume still shows it. recall cannot do this, because the mode depends on what is in the source.
+func (c *converter) recoverSyncMode(p *hostPath, found content) {
+	name := volumeName(p.volume)
+	_, known := c.memory.Synced[p.key()]
+	if known || p.volume != name+"/"+syncedName || c.memory.ownerOf(name) != p.key() {
+		return
+	}
+	c.memory.Synced[p.key()] = syncIfSource
+	if found.isFile || p.rel == "." {
+		c.memory.Synced[p.key()] = syncAlways
+	}
+}
+
 // keepVolume handles a path that already has a volume.
 func (c *converter) keepVolume(at place, p *hostPath, found content) {
-	// A 0.4 CLI forgets which paths are synced, but their place in the volume still shows it.
-	if name := volumeName(p.volume); c.memory.Synced[p.key()] == "" && p.volume == name+"/"+syncedName &&
-		c.memory.ownerOf(name) == p.key() {
-		c.memory.Synced[p.key()] = syncIfSource
-		if found.isFile || p.rel == "." {
-			c.memory.Synced[p.key()] = syncAlways
-		}
-	}
+	c.recoverSyncMode(p, found)
 	switch {
 	case found.missing && c.memory.Synced[p.key()] == syncAlways:
 		c.reportMissing(at, p)
@@ -116,7 +126,7 @@ func (c *converter) isSent(p *hostPath) bool {
 
 // sourceOf returns the path whose files this deployment sends to a volume; "" for none. sync is as in the manifest.
 func (c *converter) sourceOf(volume string) (rel, sync string) {
-	for _, key := range slices.Concat(sortedKeys(c.memory.Synced), c.memory.Seeds) {
+	for _, key := range sortedKeys(c.memory.Synced) {
 		name, inside, _ := strings.Cut(c.memory.Volumes[key], "/")
 		if name != volumeName(volume) {
 			continue
@@ -127,7 +137,7 @@ func (c *converter) sourceOf(volume string) (rel, sync string) {
 		}
 		switch found, mode := c.look(rel), c.memory.Synced[key]; {
 		case found.missing, found.isFile && inside == "":
-		case mode == "" && found.fits():
+		case mode == syncOnce && found.fits():
 			return rel, ""
 		case mode == syncAlways, mode == syncIfSource && found.isSource():
 			return rel, path.Clean(inside)

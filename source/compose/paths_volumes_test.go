@@ -56,9 +56,20 @@ x-compose:
   seeds: [./storage]
 `})
 	equal(t, d.volumes(t, "web"), []string{"data/:/data:", "storage/:/storage:", "config/files:/config:files"})
-	contains(t, d.Manifest, "config: storage")
+	contains(t, d.Manifest, "config: storage", `./storage: ""`)
 	contains(t, strings.Join(d.Warnings, "\n"), "./config keeps what is written", "a copy of ./both", "cannot be joined")
 	equal(t, deploy(t, d.next(dir)).Manifest, d.Manifest)
+}
+
+func TestAReleaseThatForgotItsSyncedPaths(t *testing.T) {
+	dir := project(t, "services:\n  web: {image: web, volumes: [./site:/site, ./a.ini:/a.ini]}\n-- site/a --\n-- a.ini --\n")
+	d := deploy(t, Options{Dir: dir, Previous: `services:
+  web: {volumes: ["site/files:/site", "a.ini/files:/a.ini"]}
+x-compose:
+  volumes: {./site: site/files, ./a.ini: a.ini/files}
+`})
+	equal(t, d.volumes(t, "web"), []string{"site/files:/site:files", "a.ini/files:/a.ini:files"})
+	contains(t, d.Manifest, "./a.ini: always", "./site: if-source")
 }
 
 func TestIgnoredFilesAreThoseOfGit(t *testing.T) {
