@@ -28,7 +28,7 @@ type Proposal struct {
 func Derive(ctx context.Context, s Terminal, r Request) (m ManifestFile, err error) {
 	held := *cmp.Or(r.Known.Held, &api.Held{})
 	m = ManifestFile{Name: manifest.FileNames()[0], Held: &held}
-	if held.Settled && (!isDerived(&held) || !r.Known.StoresEdits) {
+	if held.Settled && !isDerived(&held) {
 		held, err = edit.Change(held, r.Changes...)
 		m.Text = held.Manifest
 		return m, err
@@ -149,9 +149,7 @@ func (m *ManifestFile) derive(r Request, p *detect.Proposal) error {
 			return err
 		}
 	}
-	if !held.Settled { // older clients and racks know only these
-		held.Changes = slices.Concat(held.Changes, r.Changes)
-	} else if gone := edit.Missing(before.Manifest, held.Manifest); len(gone) > 0 {
+	if gone := edit.Missing(before.Manifest, held.Manifest); held.Settled && len(gone) > 0 {
 		notes = append(notes, "the source no longer asks for "+strings.Join(gone, ", ")+"; to keep a resource or a "+
 			"volume whatever the source says, run slipway resources add or slipway volumes add before this build goes "+
 			"live, or after slipway rollback")

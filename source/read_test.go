@@ -33,11 +33,11 @@ func deployed(t *testing.T, r Request) (ManifestFile, api.ManifestInfo) {
 		t.Fatal(err)
 	}
 	if m.Held == nil {
-		return m, api.ManifestInfo{File: m.Name, Text: m.Text, Development: r.Development, StoresEdits: true}
+		return m, api.ManifestInfo{File: m.Name, Text: m.Text, Development: r.Development}
 	}
 	held := *m.Held
 	held.Settled, held.Changes = true, nil
-	return m, api.ManifestInfo{Held: &held, StoresEdits: true}
+	return m, api.ManifestInfo{Held: &held}
 }
 
 // mentions checks that a text has some parts, and lacks those that begin with "!".
@@ -111,10 +111,6 @@ func TestTheDockerfileFollowsTheSource(t *testing.T) {
 
 	m, _ = deployed(t, Request{Dir: t.TempDir(), Known: known})
 	mentions(t, m.Held.Files["Dockerfile"]+m.Warnings[0], "node:20", "reuses the last manifest")
-
-	known.StoresEdits = false // an older rack would lose the user's changes
-	m, _ = deployed(t, Request{Dir: dir, Known: known})
-	mentions(t, m.Held.Files["Dockerfile"], "node:20")
 }
 
 func TestAPortIsNeverGuessedOrDropped(t *testing.T) {

@@ -8,6 +8,9 @@ import (
 
 // Adopt finds the user's edits in a manifest that version 0.4 stored whole. original is its first version. If that is
 // "", every difference from the derived manifest counts as an edit, so that none is lost.
+//
+// This happens at the app's next build, and not in a migration, because it needs the manifest that is derived from that
+// build's source. A rollback to a build of version 0.4 also brings the old shape back.
 func Adopt(h api.Held, derived, original string) api.Held {
 	base := api.Held{Derived: derived, Manifest: derived}
 	if edits, ok := firstEdits(derived, original); ok {
