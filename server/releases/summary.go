@@ -147,17 +147,6 @@ func notesOf(m *manifest.Manifest) []string {
 	return slices.Concat(m.AllNotes(), wrongQueries(m))
 }
 
-// idleTimers lists the timers of a manifest that its release does not have. runs are those that it has.
-func idleTimers(m *manifest.Manifest, runs []api.Timer) (out []string) {
-	for _, t := range m.Timers {
-		if !slices.ContainsFunc(runs, func(r api.Timer) bool { return r.Name == t.Name }) {
-			out = append(out,
-				"timer "+string(t.Name)+" does not run yet: this release is older than the rack's support for timers; deploy again")
-		}
-	}
-	return out
-}
-
 // wrongQueries lists the targets that the number of copies cannot follow, and the measures that a canary cannot use,
 // because nobody can answer their query.
 func wrongQueries(m *manifest.Manifest) (notes []string) {

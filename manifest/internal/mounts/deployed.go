@@ -7,9 +7,6 @@ import (
 	"slipway/manifest/internal/tree"
 )
 
-// Up to version 0.5, some storage keys were accepted and not mounted. An app that was deployed like that keeps its
-// files where they are, so the same manifest can give it other volumes than it gives a new app.
-
 // deployed is a service as it was last deployed. Its fields are nil for a new service.
 type deployed struct {
 	spec *api.ServiceSpec
@@ -50,31 +47,6 @@ func (d deployed) hasVolume(name string, shared bool) bool {
 	return d.spec != nil && slices.ContainsFunc(d.spec.Volumes, func(v api.Volume) bool {
 		return v.Kept() && v.Shared == shared && v.ManifestName() == name
 	})
-}
-
-// lists reports whether the service at holder has an entry of a kind in its volumeOptions that is written like n.
-func lists(holder *tree.Node, kind string, n *tree.Node) bool {
-	return slices.ContainsFunc(holder.Get("volumeOptions").Elements(), func(item *tree.Node) bool {
-		old := item.Get(kind)
-		same := func(key string) bool { return tree.Source(old.Get(key)) == tree.Source(n.Get(key)) }
-		return old != nil && same("mountPath") && same("volumeHandle")
-	})
-}
-
-// keeperOf returns the path of the volume or the NFS directory in which the service kept the files at a path; "" if
-// there was none.
-func (d deployed) keeperOf(at string) string {
-	for _, v := range d.spec.Volumes {
-		if v.Kept() && within(at, []string{v.Path}) {
-			return v.Path
-		}
-	}
-	for _, m := range d.spec.Mounts {
-		if m.Share != "" && within(at, []string{m.Path}) {
-			return m.Path
-		}
-	}
-	return ""
 }
 
 // obstacle says why storage is not what the manifest asks for, and how to change that.

@@ -126,22 +126,6 @@ const (
 		"fs-0123.efs.eu-west-1.amazonaws.com:/; for a new, empty volume, remove volumeHandle"
 )
 
-// obstacleTo says what it would harm to give v to a service that was deployed without it; it is empty if nothing.
-func (d deployed) obstacleTo(v api.Volume, perCopy bool) obstacle {
-	switch keeper := d.keeperOf(v.Path); {
-	case keeper != "":
-		return obstacle{"it would hide files that the service keeps in its volume at " + tree.Quote(keeper),
-			"remove the entry; the files stay in that volume"}
-	case v.Shared && d.spec.Pinned():
-		return obstacle{"the service was deployed without it, and has other volumes that may be on another node",
-			"to share files, declare a volume at the top of the manifest, and list it under volumes instead"}
-	case !perCopy && !d.spec.Pinned() && !d.spec.Agent && max(d.spec.Scale.Count, d.spec.Scale.Max) > 1:
-		return obstacle{"the service was deployed without it, and a volume would move all its copies to one node",
-			"its files are lost with each process until you list the path under volumes instead, or name an NFS server"}
-	}
-	return obstacle{}
-}
-
 // addFileSystem adds a volume that stands for a network file system.
 func (l *Loader) addFileSystem(spec *api.ServiceSpec, v api.Volume) {
 	l.networked = values.With(l.networked, v.Name, true)
@@ -193,11 +177,6 @@ func (l *Loader) initVolume(spec *api.ServiceSpec, service *tree.Node, kind stri
 	o.why = n.Path + " is not mounted, because " + o.why
 	l.report(n, o, lists(before.node.Get("initContainer"), kind, n) && !before.initHasVolumeAt(m.Path))
 	return m, false
-}
-
-func (d deployed) initHasVolumeAt(at string) bool {
-	return d.spec.InitContainer != nil &&
-		slices.ContainsFunc(d.spec.InitContainer.Mounts, func(m api.Mount) bool { return m.Volume != "" && m.Path == at })
 }
 
 // canMountAt reports whether a container can have a directory at a path.
