@@ -25,11 +25,3 @@ func (c *Client) DeleteAppBackup(ctx context.Context, app api.AppName, backup st
 	_, err := c.rpc.DeleteAppBackup(ctx, &pb.AppBackupRequest{App: string(app), Backup: backup, RequestId: requestID()})
 	return pb.FromError(err)
 }
-
-// RestoreApp starts to restore a backup of a whole app: into that app, or into the clone that it was made for. It
-// returns the records that are filled. VolumeRecords shows the result, see api.VolumeRecord.AwaitRestore.
-func (c *Client) RestoreApp(ctx context.Context, b *api.AppBackup, clone api.AppName) ([]api.VolumeRecord, error) {
-	return many[api.VolumeRecord](c.rpc.RestoreApp(ctx, &pb.AppBackupRequest{
-		App: string(b.App), Backup: string(b.ID), Clone: string(clone), RequestId: requestID(),
-	}))
-}

@@ -33,23 +33,6 @@ func (c *Client) LockApp(ctx context.Context, app api.AppName, locked bool) erro
 	return done(c.rpc.LockApp(ctx, &pb.LockAppRequest{App: string(app), Locked: locked, RequestId: requestID()}))
 }
 
-// CloneApp creates an app with the environment and the active release of another one, which it does not deploy. The
-// rack deletes the app when it expires; zero is never.
-func (c *Client) CloneApp(
-	ctx context.Context, origin, app api.AppName, expires time.Time,
-) (api.BuildInfo, error) {
-	return c.clone(ctx, &pb.CloneAppRequest{App: string(app), Origin: string(origin), Expires: seconds(expires),
-		RequestId: requestID()})
-}
-
-func (c *Client) clone(ctx context.Context, r *pb.CloneAppRequest) (api.BuildInfo, error) {
-	b, err := one[api.BuildInfo](c.rpc.CloneApp(ctx, r))
-	if err != nil {
-		return b, err
-	}
-	return c.imported(ctx, api.AppName(r.App), b.ID)
-}
-
 // ExpireApp sets when the rack deletes an app; zero is never.
 func (c *Client) ExpireApp(ctx context.Context, app api.AppName, expires time.Time) error {
 	return done(c.rpc.ExpireApp(ctx, &pb.ExpireAppRequest{App: string(app), Expires: seconds(expires),

@@ -42,13 +42,6 @@ func (c *Client) ReadBackup(ctx context.Context, app api.AppName, id api.BackupI
 	return writePieces(stream.Recv, "write the backup", w)
 }
 
-// Restore replaces the data of a resource with those of a backup, and waits until the resource runs with them. In a
-// rack WithoutGenerations, the resource must run, and have another backup that is less than an hour old.
-func (c *Client) Restore(ctx context.Context, app api.AppName, id api.BackupID, into api.ResourceName) error {
-	_, err := c.rpc.RestoreBackup(ctx, restoreRequest(app, id, into))
-	return pb.FromError(err)
-}
-
 // BackupStore describes the bucket that gets every backup.
 func (c *Client) BackupStore(ctx context.Context) (api.BackupStore, error) {
 	return one[api.BackupStore](c.rpc.GetBackupStore(ctx, &pb.GetBackupStoreRequest{}))

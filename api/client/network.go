@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"time"
 
 	"slipway/api"
 	"slipway/api/pb"
@@ -27,13 +26,4 @@ func (c *Client) CloseApp(ctx context.Context, app api.AppName, closed bool) err
 func (c *Client) ConfineApp(ctx context.Context, app api.AppName, confined bool) error {
 	return done(c.rpc.CloseNetwork(ctx, &pb.CloseNetworkRequest{App: string(app), Outgoing: true, Closed: confined,
 		RequestId: requestID()}))
-}
-
-// CloneConfined is CloneApp for a clone that can call no other app.
-func (c *Client) CloneConfined(ctx context.Context, origin, app api.AppName, expires time.Time) (api.BuildInfo, error) {
-	if _, err := c.Network(ctx, origin); err != nil { // a rack without this call would make an open clone
-		return api.BuildInfo{}, err
-	}
-	return c.clone(ctx, &pb.CloneAppRequest{App: string(app), Origin: string(origin), Expires: seconds(expires),
-		Confined: true, RequestId: requestID()})
 }

@@ -60,10 +60,11 @@ type RestoreRequest struct {
 	Backup api.BackupID
 	// Resource is the database that is to have the backup.
 	Resource api.ResourceName
-	// Volume, From and Path are as in VolumeRestore.
+	// Volume is the record that has the backup, and From is its app; "" is the app that gets the backup.
 	Volume api.VolumeID
 	From   api.AppName
-	Path   string
+	// Path is the only path to restore, as processes see it; "" restores all of them.
+	Path string
 	// Process stands in place of a backup. It has ended, and what it had at Stray goes to Path, which is in a volume.
 	Process api.ProcessID
 	Stray   string

@@ -3,9 +3,6 @@ package client
 import (
 	"context"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"slipway/api"
 	"slipway/api/pb"
 )
@@ -71,30 +68,6 @@ func (c *Client) ChangePassword(
 		&pb.ChangePasswordRequest{App: string(app), Resource: string(name), Step: step, RequestId: requestID()}))
 }
 
-// PrepareRestore checks that a backup can be restored into a resource, and starts a backup of the data that this would
-// replace. That one has no ID if the resource does not run.
-func (c *Client) PrepareRestore(
-	ctx context.Context, app api.AppName, id api.BackupID, into api.ResourceName,
-) (api.Backup, error) {
-	return one[api.Backup](c.rpc.PrepareRestore(ctx, restoreRequest(app, id, into)))
-}
-
-// StartRestore starts to load a backup into a new generation of the volume of a resource, which need not run.
-// VolumeRecords shows the result.
-func (c *Client) StartRestore(
-	ctx context.Context, app api.AppName, id api.BackupID, into api.ResourceName,
-) (api.VolumeRecord, error) {
-	return one[api.VolumeRecord](c.rpc.StartRestore(ctx, restoreRequest(app, id, into)))
-}
-
-func restoreRequest(app api.AppName, id api.BackupID, into api.ResourceName) *pb.RestoreBackupRequest {
-	return &pb.RestoreBackupRequest{App: string(app), Backup: string(id), Resource: string(into), RequestId: requestID()}
-}
-
-// WithoutGenerations reports whether an error means that volumes have no generations in this rack: it has an older
-// version, or its upgrade is not finished.
-func WithoutGenerations(err error) bool { return status.Code(err) == codes.Unimplemented }
-
 // MoveVolume starts to move the volumes of a service or resource to a node; "" is the best one. VolumeRecords shows the
 // result, see api.VolumeRecord.AwaitMove.
 func (c *Client) MoveVolume(
@@ -118,26 +91,6 @@ func (c *Client) DeleteVolumeBackup(ctx context.Context, app api.AppName, id api
 	_, err := c.rpc.DeleteVolumeBackup(ctx,
 		&pb.VolumeRequest{App: string(app), Volume: string(id), Backup: string(backup), RequestId: requestID()})
 	return pb.FromError(err)
-}
-
-// VolumeRestore says which backup of volumes to restore.
-type VolumeRestore struct {
-	// From is the app that has the backup; "" for the one that gets it. Volume is the record there.
-	From   api.AppName
-	Volume api.VolumeID
-	// Backup is "" for the newest one.
-	Backup api.BackupID
-	// Path is the only path to restore, as processes see it; "" for all.
-	Path string
-}
-
-// RestoreVolume starts to restore a backup into the volumes of the service that it is of, or of the service with that
-// name in another app, which need not have run. VolumeRecords shows the result, see api.VolumeRecord.AwaitRestore.
-func (c *Client) RestoreVolume(ctx context.Context, app api.AppName, r VolumeRestore) (api.VolumeRecord, error) {
-	return one[api.VolumeRecord](c.rpc.RestoreVolume(ctx, &pb.RestoreVolumeRequest{
-		App: string(app), From: string(r.From), Volume: string(r.Volume), Backup: string(r.Backup), Path: r.Path,
-		RequestId: requestID(),
-	}))
 }
 
 // PruneVolume deletes an older generation now, instead of after a day; 0 deletes all of them.

@@ -1249,13 +1249,13 @@ func (x *MoveDomainRequest) GetRequestId() string {
 	return ""
 }
 
-// MoveResourceRequest names a step of the move of a resource. A step that was taken already changes nothing.
+// MoveResourceRequest begins or describes the move of a database to or from AWS.
 type MoveResourceRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
 	Resource      string                 `protobuf:"bytes,2,opt,name=resource,proto3" json:"resource,omitempty"`
 	To            string                 `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`     // "aws" or "rack"
-	Step          string                 `protobuf:"bytes,4,opt,name=step,proto3" json:"step,omitempty"` // a managed.MoveStep; "" only describes the move
+	Step          string                 `protobuf:"bytes,4,opt,name=step,proto3" json:"step,omitempty"` // "begin" starts the move, and "" only describes it
 	RequestId     string                 `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1486,7 +1486,7 @@ type AppBackupRequest struct {
 	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
 	Backup        string                 `protobuf:"bytes,2,opt,name=backup,proto3" json:"backup,omitempty"` // its ID or name; of a new backup, the one that is about to be restored
 	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`     // of a new backup
-	Clone         string                 `protobuf:"bytes,4,opt,name=clone,proto3" json:"clone,omitempty"`   // the new clone that it is made for, and restored into
+	Clone         string                 `protobuf:"bytes,4,opt,name=clone,proto3" json:"clone,omitempty"`   // the new clone that it is made for
 	RequestId     string                 `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1557,75 +1557,6 @@ func (x *AppBackupRequest) GetRequestId() string {
 	return ""
 }
 
-// RestoreBackupRequest names a backup, and the resource that is to have it; "" is the one that it is of.
-type RestoreBackupRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
-	Backup        string                 `protobuf:"bytes,2,opt,name=backup,proto3" json:"backup,omitempty"`
-	Resource      string                 `protobuf:"bytes,3,opt,name=resource,proto3" json:"resource,omitempty"`
-	RequestId     string                 `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *RestoreBackupRequest) Reset() {
-	*x = RestoreBackupRequest{}
-	mi := &file_control_proto_msgTypes[26]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *RestoreBackupRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*RestoreBackupRequest) ProtoMessage() {}
-
-func (x *RestoreBackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[26]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use RestoreBackupRequest.ProtoReflect.Descriptor instead.
-func (*RestoreBackupRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{26}
-}
-
-func (x *RestoreBackupRequest) GetApp() string {
-	if x != nil {
-		return x.App
-	}
-	return ""
-}
-
-func (x *RestoreBackupRequest) GetBackup() string {
-	if x != nil {
-		return x.Backup
-	}
-	return ""
-}
-
-func (x *RestoreBackupRequest) GetResource() string {
-	if x != nil {
-		return x.Resource
-	}
-	return ""
-}
-
-func (x *RestoreBackupRequest) GetRequestId() string {
-	if x != nil {
-		return x.RequestId
-	}
-	return ""
-}
-
 // VolumeRequest names the volumes of a service by the ID of their record.
 type VolumeRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1641,7 +1572,7 @@ type VolumeRequest struct {
 
 func (x *VolumeRequest) Reset() {
 	*x = VolumeRequest{}
-	mi := &file_control_proto_msgTypes[27]
+	mi := &file_control_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1653,7 +1584,7 @@ func (x *VolumeRequest) String() string {
 func (*VolumeRequest) ProtoMessage() {}
 
 func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[27]
+	mi := &file_control_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1666,7 +1597,7 @@ func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeRequest.ProtoReflect.Descriptor instead.
 func (*VolumeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{27}
+	return file_control_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *VolumeRequest) GetApp() string {
@@ -1711,91 +1642,6 @@ func (x *VolumeRequest) GetNode() string {
 	return ""
 }
 
-// RestoreVolumeRequest names a backup of the volumes of a service, and the app whose service of that name gets it.
-type RestoreVolumeRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	App           string                 `protobuf:"bytes,1,opt,name=app,proto3" json:"app,omitempty"`
-	From          string                 `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`     // the app that has the backup; "" is app
-	Volume        string                 `protobuf:"bytes,3,opt,name=volume,proto3" json:"volume,omitempty"` // the ID of the record there
-	Backup        string                 `protobuf:"bytes,4,opt,name=backup,proto3" json:"backup,omitempty"` // "" is the newest
-	Path          string                 `protobuf:"bytes,5,opt,name=path,proto3" json:"path,omitempty"`     // only this one, as processes see it; "" is all
-	RequestId     string                 `protobuf:"bytes,6,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *RestoreVolumeRequest) Reset() {
-	*x = RestoreVolumeRequest{}
-	mi := &file_control_proto_msgTypes[28]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *RestoreVolumeRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*RestoreVolumeRequest) ProtoMessage() {}
-
-func (x *RestoreVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[28]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use RestoreVolumeRequest.ProtoReflect.Descriptor instead.
-func (*RestoreVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{28}
-}
-
-func (x *RestoreVolumeRequest) GetApp() string {
-	if x != nil {
-		return x.App
-	}
-	return ""
-}
-
-func (x *RestoreVolumeRequest) GetFrom() string {
-	if x != nil {
-		return x.From
-	}
-	return ""
-}
-
-func (x *RestoreVolumeRequest) GetVolume() string {
-	if x != nil {
-		return x.Volume
-	}
-	return ""
-}
-
-func (x *RestoreVolumeRequest) GetBackup() string {
-	if x != nil {
-		return x.Backup
-	}
-	return ""
-}
-
-func (x *RestoreVolumeRequest) GetPath() string {
-	if x != nil {
-		return x.Path
-	}
-	return ""
-}
-
-func (x *RestoreVolumeRequest) GetRequestId() string {
-	if x != nil {
-		return x.RequestId
-	}
-	return ""
-}
-
 // UpgradeResourceRequest has either a version, which is the tag for the present image, or an image.
 type UpgradeResourceRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1810,7 +1656,7 @@ type UpgradeResourceRequest struct {
 
 func (x *UpgradeResourceRequest) Reset() {
 	*x = UpgradeResourceRequest{}
-	mi := &file_control_proto_msgTypes[29]
+	mi := &file_control_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1822,7 +1668,7 @@ func (x *UpgradeResourceRequest) String() string {
 func (*UpgradeResourceRequest) ProtoMessage() {}
 
 func (x *UpgradeResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[29]
+	mi := &file_control_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1835,7 +1681,7 @@ func (x *UpgradeResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResourceRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeResourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{29}
+	return file_control_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *UpgradeResourceRequest) GetApp() string {
@@ -1886,7 +1732,7 @@ type ChangePasswordRequest struct {
 
 func (x *ChangePasswordRequest) Reset() {
 	*x = ChangePasswordRequest{}
-	mi := &file_control_proto_msgTypes[30]
+	mi := &file_control_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1898,7 +1744,7 @@ func (x *ChangePasswordRequest) String() string {
 func (*ChangePasswordRequest) ProtoMessage() {}
 
 func (x *ChangePasswordRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[30]
+	mi := &file_control_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1911,7 +1757,7 @@ func (x *ChangePasswordRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangePasswordRequest.ProtoReflect.Descriptor instead.
 func (*ChangePasswordRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{30}
+	return file_control_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ChangePasswordRequest) GetApp() string {
@@ -1952,7 +1798,7 @@ type KeepReleaseRequest struct {
 
 func (x *KeepReleaseRequest) Reset() {
 	*x = KeepReleaseRequest{}
-	mi := &file_control_proto_msgTypes[31]
+	mi := &file_control_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1964,7 +1810,7 @@ func (x *KeepReleaseRequest) String() string {
 func (*KeepReleaseRequest) ProtoMessage() {}
 
 func (x *KeepReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[31]
+	mi := &file_control_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1977,7 +1823,7 @@ func (x *KeepReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepReleaseRequest.ProtoReflect.Descriptor instead.
 func (*KeepReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{31}
+	return file_control_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *KeepReleaseRequest) GetRelease() []byte {
@@ -2003,7 +1849,7 @@ type UploadReleaseFileRequest struct {
 
 func (x *UploadReleaseFileRequest) Reset() {
 	*x = UploadReleaseFileRequest{}
-	mi := &file_control_proto_msgTypes[32]
+	mi := &file_control_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2015,7 +1861,7 @@ func (x *UploadReleaseFileRequest) String() string {
 func (*UploadReleaseFileRequest) ProtoMessage() {}
 
 func (x *UploadReleaseFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[32]
+	mi := &file_control_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2028,7 +1874,7 @@ func (x *UploadReleaseFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadReleaseFileRequest.ProtoReflect.Descriptor instead.
 func (*UploadReleaseFileRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{32}
+	return file_control_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *UploadReleaseFileRequest) GetChunk() []byte {
@@ -2047,7 +1893,7 @@ type ReleaseFileRequest struct {
 
 func (x *ReleaseFileRequest) Reset() {
 	*x = ReleaseFileRequest{}
-	mi := &file_control_proto_msgTypes[33]
+	mi := &file_control_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2059,7 +1905,7 @@ func (x *ReleaseFileRequest) String() string {
 func (*ReleaseFileRequest) ProtoMessage() {}
 
 func (x *ReleaseFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[33]
+	mi := &file_control_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2072,7 +1918,7 @@ func (x *ReleaseFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseFileRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseFileRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{33}
+	return file_control_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ReleaseFileRequest) GetName() string {
@@ -2090,7 +1936,7 @@ type GetBackupStoreRequest struct {
 
 func (x *GetBackupStoreRequest) Reset() {
 	*x = GetBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[34]
+	mi := &file_control_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2102,7 +1948,7 @@ func (x *GetBackupStoreRequest) String() string {
 func (*GetBackupStoreRequest) ProtoMessage() {}
 
 func (x *GetBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[34]
+	mi := &file_control_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2115,7 +1961,7 @@ func (x *GetBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*GetBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{34}
+	return file_control_proto_rawDescGZIP(), []int{32}
 }
 
 // PutBackupStoreRequest names a bucket of a service that speaks the protocol of S3.
@@ -2133,7 +1979,7 @@ type PutBackupStoreRequest struct {
 
 func (x *PutBackupStoreRequest) Reset() {
 	*x = PutBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[35]
+	mi := &file_control_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2145,7 +1991,7 @@ func (x *PutBackupStoreRequest) String() string {
 func (*PutBackupStoreRequest) ProtoMessage() {}
 
 func (x *PutBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[35]
+	mi := &file_control_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2158,7 +2004,7 @@ func (x *PutBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*PutBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{35}
+	return file_control_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *PutBackupStoreRequest) GetEndpoint() string {
@@ -2212,7 +2058,7 @@ type RemoveBackupStoreRequest struct {
 
 func (x *RemoveBackupStoreRequest) Reset() {
 	*x = RemoveBackupStoreRequest{}
-	mi := &file_control_proto_msgTypes[36]
+	mi := &file_control_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2224,7 +2070,7 @@ func (x *RemoveBackupStoreRequest) String() string {
 func (*RemoveBackupStoreRequest) ProtoMessage() {}
 
 func (x *RemoveBackupStoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[36]
+	mi := &file_control_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2237,7 +2083,7 @@ func (x *RemoveBackupStoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveBackupStoreRequest.ProtoReflect.Descriptor instead.
 func (*RemoveBackupStoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{36}
+	return file_control_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RemoveBackupStoreRequest) GetRequestId() string {
@@ -2259,7 +2105,7 @@ type SetRecoveryKeyRequest struct {
 
 func (x *SetRecoveryKeyRequest) Reset() {
 	*x = SetRecoveryKeyRequest{}
-	mi := &file_control_proto_msgTypes[37]
+	mi := &file_control_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2271,7 +2117,7 @@ func (x *SetRecoveryKeyRequest) String() string {
 func (*SetRecoveryKeyRequest) ProtoMessage() {}
 
 func (x *SetRecoveryKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[37]
+	mi := &file_control_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2284,7 +2130,7 @@ func (x *SetRecoveryKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRecoveryKeyRequest.ProtoReflect.Descriptor instead.
 func (*SetRecoveryKeyRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{37}
+	return file_control_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SetRecoveryKeyRequest) GetRecipient() string {
@@ -2316,7 +2162,7 @@ type GetAWSRequest struct {
 
 func (x *GetAWSRequest) Reset() {
 	*x = GetAWSRequest{}
-	mi := &file_control_proto_msgTypes[38]
+	mi := &file_control_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2328,7 +2174,7 @@ func (x *GetAWSRequest) String() string {
 func (*GetAWSRequest) ProtoMessage() {}
 
 func (x *GetAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[38]
+	mi := &file_control_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2341,7 +2187,7 @@ func (x *GetAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAWSRequest.ProtoReflect.Descriptor instead.
 func (*GetAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{38}
+	return file_control_proto_rawDescGZIP(), []int{36}
 }
 
 type PutAWSRequest struct {
@@ -2355,7 +2201,7 @@ type PutAWSRequest struct {
 
 func (x *PutAWSRequest) Reset() {
 	*x = PutAWSRequest{}
-	mi := &file_control_proto_msgTypes[39]
+	mi := &file_control_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2367,7 +2213,7 @@ func (x *PutAWSRequest) String() string {
 func (*PutAWSRequest) ProtoMessage() {}
 
 func (x *PutAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[39]
+	mi := &file_control_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2380,7 +2226,7 @@ func (x *PutAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAWSRequest.ProtoReflect.Descriptor instead.
 func (*PutAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{39}
+	return file_control_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *PutAWSRequest) GetAccount() []byte {
@@ -2413,7 +2259,7 @@ type RemoveAWSRequest struct {
 
 func (x *RemoveAWSRequest) Reset() {
 	*x = RemoveAWSRequest{}
-	mi := &file_control_proto_msgTypes[40]
+	mi := &file_control_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2425,7 +2271,7 @@ func (x *RemoveAWSRequest) String() string {
 func (*RemoveAWSRequest) ProtoMessage() {}
 
 func (x *RemoveAWSRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[40]
+	mi := &file_control_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2438,7 +2284,7 @@ func (x *RemoveAWSRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAWSRequest.ProtoReflect.Descriptor instead.
 func (*RemoveAWSRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{40}
+	return file_control_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RemoveAWSRequest) GetRequestId() string {
@@ -2459,7 +2305,7 @@ type ServiceRequest struct {
 
 func (x *ServiceRequest) Reset() {
 	*x = ServiceRequest{}
-	mi := &file_control_proto_msgTypes[41]
+	mi := &file_control_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2471,7 +2317,7 @@ func (x *ServiceRequest) String() string {
 func (*ServiceRequest) ProtoMessage() {}
 
 func (x *ServiceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[41]
+	mi := &file_control_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2484,7 +2330,7 @@ func (x *ServiceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceRequest.ProtoReflect.Descriptor instead.
 func (*ServiceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{41}
+	return file_control_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ServiceRequest) GetApp() string {
@@ -2519,7 +2365,7 @@ type RunJobRequest struct {
 
 func (x *RunJobRequest) Reset() {
 	*x = RunJobRequest{}
-	mi := &file_control_proto_msgTypes[42]
+	mi := &file_control_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2531,7 +2377,7 @@ func (x *RunJobRequest) String() string {
 func (*RunJobRequest) ProtoMessage() {}
 
 func (x *RunJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[42]
+	mi := &file_control_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2544,7 +2390,7 @@ func (x *RunJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunJobRequest.ProtoReflect.Descriptor instead.
 func (*RunJobRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{42}
+	return file_control_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RunJobRequest) GetApp() string {
@@ -2579,7 +2425,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_control_proto_msgTypes[43]
+	mi := &file_control_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2591,7 +2437,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[43]
+	mi := &file_control_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2604,7 +2450,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{43}
+	return file_control_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *GetJobRequest) GetApp() string {
@@ -2638,7 +2484,7 @@ type QueueRequest struct {
 
 func (x *QueueRequest) Reset() {
 	*x = QueueRequest{}
-	mi := &file_control_proto_msgTypes[44]
+	mi := &file_control_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2650,7 +2496,7 @@ func (x *QueueRequest) String() string {
 func (*QueueRequest) ProtoMessage() {}
 
 func (x *QueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[44]
+	mi := &file_control_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2663,7 +2509,7 @@ func (x *QueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueRequest.ProtoReflect.Descriptor instead.
 func (*QueueRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{44}
+	return file_control_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *QueueRequest) GetQueue() []byte {
@@ -2692,7 +2538,7 @@ type SetTimerRequest struct {
 
 func (x *SetTimerRequest) Reset() {
 	*x = SetTimerRequest{}
-	mi := &file_control_proto_msgTypes[45]
+	mi := &file_control_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2704,7 +2550,7 @@ func (x *SetTimerRequest) String() string {
 func (*SetTimerRequest) ProtoMessage() {}
 
 func (x *SetTimerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[45]
+	mi := &file_control_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2717,7 +2563,7 @@ func (x *SetTimerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetTimerRequest.ProtoReflect.Descriptor instead.
 func (*SetTimerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{45}
+	return file_control_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SetTimerRequest) GetApp() string {
@@ -2760,7 +2606,7 @@ type LockAppRequest struct {
 
 func (x *LockAppRequest) Reset() {
 	*x = LockAppRequest{}
-	mi := &file_control_proto_msgTypes[46]
+	mi := &file_control_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2772,7 +2618,7 @@ func (x *LockAppRequest) String() string {
 func (*LockAppRequest) ProtoMessage() {}
 
 func (x *LockAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[46]
+	mi := &file_control_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2785,7 +2631,7 @@ func (x *LockAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockAppRequest.ProtoReflect.Descriptor instead.
 func (*LockAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{46}
+	return file_control_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *LockAppRequest) GetApp() string {
@@ -2835,7 +2681,7 @@ type CloneAppRequest struct {
 
 func (x *CloneAppRequest) Reset() {
 	*x = CloneAppRequest{}
-	mi := &file_control_proto_msgTypes[47]
+	mi := &file_control_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2847,7 +2693,7 @@ func (x *CloneAppRequest) String() string {
 func (*CloneAppRequest) ProtoMessage() {}
 
 func (x *CloneAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[47]
+	mi := &file_control_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2860,7 +2706,7 @@ func (x *CloneAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloneAppRequest.ProtoReflect.Descriptor instead.
 func (*CloneAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{47}
+	return file_control_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *CloneAppRequest) GetApp() string {
@@ -2952,7 +2798,7 @@ type BeginRestoreRequest struct {
 
 func (x *BeginRestoreRequest) Reset() {
 	*x = BeginRestoreRequest{}
-	mi := &file_control_proto_msgTypes[48]
+	mi := &file_control_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2964,7 +2810,7 @@ func (x *BeginRestoreRequest) String() string {
 func (*BeginRestoreRequest) ProtoMessage() {}
 
 func (x *BeginRestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[48]
+	mi := &file_control_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2977,7 +2823,7 @@ func (x *BeginRestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginRestoreRequest.ProtoReflect.Descriptor instead.
 func (*BeginRestoreRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{48}
+	return file_control_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *BeginRestoreRequest) GetApp() string {
@@ -3062,7 +2908,7 @@ type OperationRequest struct {
 
 func (x *OperationRequest) Reset() {
 	*x = OperationRequest{}
-	mi := &file_control_proto_msgTypes[49]
+	mi := &file_control_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3074,7 +2920,7 @@ func (x *OperationRequest) String() string {
 func (*OperationRequest) ProtoMessage() {}
 
 func (x *OperationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[49]
+	mi := &file_control_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3087,7 +2933,7 @@ func (x *OperationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperationRequest.ProtoReflect.Descriptor instead.
 func (*OperationRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{49}
+	return file_control_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *OperationRequest) GetApp() string {
@@ -3132,7 +2978,7 @@ type CloseNetworkRequest struct {
 
 func (x *CloseNetworkRequest) Reset() {
 	*x = CloseNetworkRequest{}
-	mi := &file_control_proto_msgTypes[50]
+	mi := &file_control_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3144,7 +2990,7 @@ func (x *CloseNetworkRequest) String() string {
 func (*CloseNetworkRequest) ProtoMessage() {}
 
 func (x *CloseNetworkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[50]
+	mi := &file_control_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3157,7 +3003,7 @@ func (x *CloseNetworkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseNetworkRequest.ProtoReflect.Descriptor instead.
 func (*CloseNetworkRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{50}
+	return file_control_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *CloseNetworkRequest) GetApp() string {
@@ -3206,7 +3052,7 @@ type ExpireAppRequest struct {
 
 func (x *ExpireAppRequest) Reset() {
 	*x = ExpireAppRequest{}
-	mi := &file_control_proto_msgTypes[51]
+	mi := &file_control_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3218,7 +3064,7 @@ func (x *ExpireAppRequest) String() string {
 func (*ExpireAppRequest) ProtoMessage() {}
 
 func (x *ExpireAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[51]
+	mi := &file_control_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3231,7 +3077,7 @@ func (x *ExpireAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireAppRequest.ProtoReflect.Descriptor instead.
 func (*ExpireAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{51}
+	return file_control_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ExpireAppRequest) GetApp() string {
@@ -3269,7 +3115,7 @@ type PauseAppRequest struct {
 
 func (x *PauseAppRequest) Reset() {
 	*x = PauseAppRequest{}
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3281,7 +3127,7 @@ func (x *PauseAppRequest) String() string {
 func (*PauseAppRequest) ProtoMessage() {}
 
 func (x *PauseAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[52]
+	mi := &file_control_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3294,7 +3140,7 @@ func (x *PauseAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseAppRequest.ProtoReflect.Descriptor instead.
 func (*PauseAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{52}
+	return file_control_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *PauseAppRequest) GetApp() string {
@@ -3355,7 +3201,7 @@ type DeployRequest struct {
 
 func (x *DeployRequest) Reset() {
 	*x = DeployRequest{}
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3367,7 +3213,7 @@ func (x *DeployRequest) String() string {
 func (*DeployRequest) ProtoMessage() {}
 
 func (x *DeployRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[53]
+	mi := &file_control_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3380,7 +3226,7 @@ func (x *DeployRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeployRequest.ProtoReflect.Descriptor instead.
 func (*DeployRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{53}
+	return file_control_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *DeployRequest) GetApp() string {
@@ -3495,7 +3341,7 @@ type WaitForDeployRequest struct {
 
 func (x *WaitForDeployRequest) Reset() {
 	*x = WaitForDeployRequest{}
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3507,7 +3353,7 @@ func (x *WaitForDeployRequest) String() string {
 func (*WaitForDeployRequest) ProtoMessage() {}
 
 func (x *WaitForDeployRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[54]
+	mi := &file_control_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3520,7 +3366,7 @@ func (x *WaitForDeployRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitForDeployRequest.ProtoReflect.Descriptor instead.
 func (*WaitForDeployRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{54}
+	return file_control_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *WaitForDeployRequest) GetApp() string {
@@ -3569,7 +3415,7 @@ type HasSourceRequest struct {
 
 func (x *HasSourceRequest) Reset() {
 	*x = HasSourceRequest{}
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3581,7 +3427,7 @@ func (x *HasSourceRequest) String() string {
 func (*HasSourceRequest) ProtoMessage() {}
 
 func (x *HasSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[55]
+	mi := &file_control_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3594,7 +3440,7 @@ func (x *HasSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HasSourceRequest.ProtoReflect.Descriptor instead.
 func (*HasSourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{55}
+	return file_control_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *HasSourceRequest) GetApp() string {
@@ -3629,7 +3475,7 @@ type HasSourceReply struct {
 
 func (x *HasSourceReply) Reset() {
 	*x = HasSourceReply{}
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3641,7 +3487,7 @@ func (x *HasSourceReply) String() string {
 func (*HasSourceReply) ProtoMessage() {}
 
 func (x *HasSourceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[56]
+	mi := &file_control_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3654,7 +3500,7 @@ func (x *HasSourceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HasSourceReply.ProtoReflect.Descriptor instead.
 func (*HasSourceReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{56}
+	return file_control_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *HasSourceReply) GetPresent() bool {
@@ -3688,7 +3534,7 @@ type SourcePiece struct {
 
 func (x *SourcePiece) Reset() {
 	*x = SourcePiece{}
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3700,7 +3546,7 @@ func (x *SourcePiece) String() string {
 func (*SourcePiece) ProtoMessage() {}
 
 func (x *SourcePiece) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[57]
+	mi := &file_control_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3713,7 +3559,7 @@ func (x *SourcePiece) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourcePiece.ProtoReflect.Descriptor instead.
 func (*SourcePiece) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{57}
+	return file_control_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *SourcePiece) GetSha256() []byte {
@@ -3743,7 +3589,7 @@ type UploadSourceRequest struct {
 
 func (x *UploadSourceRequest) Reset() {
 	*x = UploadSourceRequest{}
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3755,7 +3601,7 @@ func (x *UploadSourceRequest) String() string {
 func (*UploadSourceRequest) ProtoMessage() {}
 
 func (x *UploadSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[58]
+	mi := &file_control_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3768,7 +3614,7 @@ func (x *UploadSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadSourceRequest.ProtoReflect.Descriptor instead.
 func (*UploadSourceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{58}
+	return file_control_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *UploadSourceRequest) GetApp() string {
@@ -3816,7 +3662,7 @@ type UploadSourceReply struct {
 
 func (x *UploadSourceReply) Reset() {
 	*x = UploadSourceReply{}
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3828,7 +3674,7 @@ func (x *UploadSourceReply) String() string {
 func (*UploadSourceReply) ProtoMessage() {}
 
 func (x *UploadSourceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[59]
+	mi := &file_control_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3841,7 +3687,7 @@ func (x *UploadSourceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadSourceReply.ProtoReflect.Descriptor instead.
 func (*UploadSourceReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{59}
+	return file_control_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *UploadSourceReply) GetDigest() string {
@@ -3880,7 +3726,7 @@ type CreateBuildRequest struct {
 
 func (x *CreateBuildRequest) Reset() {
 	*x = CreateBuildRequest{}
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3892,7 +3738,7 @@ func (x *CreateBuildRequest) String() string {
 func (*CreateBuildRequest) ProtoMessage() {}
 
 func (x *CreateBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[60]
+	mi := &file_control_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3905,7 +3751,7 @@ func (x *CreateBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBuildRequest.ProtoReflect.Descriptor instead.
 func (*CreateBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{60}
+	return file_control_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *CreateBuildRequest) GetApp() string {
@@ -4004,7 +3850,7 @@ type ChangeManifestRequest struct {
 
 func (x *ChangeManifestRequest) Reset() {
 	*x = ChangeManifestRequest{}
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4016,7 +3862,7 @@ func (x *ChangeManifestRequest) String() string {
 func (*ChangeManifestRequest) ProtoMessage() {}
 
 func (x *ChangeManifestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[61]
+	mi := &file_control_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4029,7 +3875,7 @@ func (x *ChangeManifestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeManifestRequest.ProtoReflect.Descriptor instead.
 func (*ChangeManifestRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{61}
+	return file_control_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ChangeManifestRequest) GetApp() string {
@@ -4069,7 +3915,7 @@ type TemplateRequest struct {
 
 func (x *TemplateRequest) Reset() {
 	*x = TemplateRequest{}
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4081,7 +3927,7 @@ func (x *TemplateRequest) String() string {
 func (*TemplateRequest) ProtoMessage() {}
 
 func (x *TemplateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[62]
+	mi := &file_control_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4094,7 +3940,7 @@ func (x *TemplateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TemplateRequest.ProtoReflect.Descriptor instead.
 func (*TemplateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{62}
+	return file_control_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *TemplateRequest) GetName() string {
@@ -4116,7 +3962,7 @@ type CatalogueRequest struct {
 
 func (x *CatalogueRequest) Reset() {
 	*x = CatalogueRequest{}
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4128,7 +3974,7 @@ func (x *CatalogueRequest) String() string {
 func (*CatalogueRequest) ProtoMessage() {}
 
 func (x *CatalogueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[63]
+	mi := &file_control_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4141,7 +3987,7 @@ func (x *CatalogueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CatalogueRequest.ProtoReflect.Descriptor instead.
 func (*CatalogueRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{63}
+	return file_control_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *CatalogueRequest) GetName() string {
@@ -4183,7 +4029,7 @@ type RenameAppRequest struct {
 
 func (x *RenameAppRequest) Reset() {
 	*x = RenameAppRequest{}
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4195,7 +4041,7 @@ func (x *RenameAppRequest) String() string {
 func (*RenameAppRequest) ProtoMessage() {}
 
 func (x *RenameAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[64]
+	mi := &file_control_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4208,7 +4054,7 @@ func (x *RenameAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameAppRequest.ProtoReflect.Descriptor instead.
 func (*RenameAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{64}
+	return file_control_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RenameAppRequest) GetApp() string {
@@ -4244,7 +4090,7 @@ type SharedVariableRequest struct {
 
 func (x *SharedVariableRequest) Reset() {
 	*x = SharedVariableRequest{}
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4256,7 +4102,7 @@ func (x *SharedVariableRequest) String() string {
 func (*SharedVariableRequest) ProtoMessage() {}
 
 func (x *SharedVariableRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[65]
+	mi := &file_control_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4269,7 +4115,7 @@ func (x *SharedVariableRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharedVariableRequest.ProtoReflect.Descriptor instead.
 func (*SharedVariableRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{65}
+	return file_control_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *SharedVariableRequest) GetTeam() string {
@@ -4311,7 +4157,7 @@ type RackDomainRequest struct {
 
 func (x *RackDomainRequest) Reset() {
 	*x = RackDomainRequest{}
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4323,7 +4169,7 @@ func (x *RackDomainRequest) String() string {
 func (*RackDomainRequest) ProtoMessage() {}
 
 func (x *RackDomainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[66]
+	mi := &file_control_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4336,7 +4182,7 @@ func (x *RackDomainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RackDomainRequest.ProtoReflect.Descriptor instead.
 func (*RackDomainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{66}
+	return file_control_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RackDomainRequest) GetDomain() string {
@@ -4370,7 +4216,7 @@ type ListRepositoriesRequest struct {
 
 func (x *ListRepositoriesRequest) Reset() {
 	*x = ListRepositoriesRequest{}
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4382,7 +4228,7 @@ func (x *ListRepositoriesRequest) String() string {
 func (*ListRepositoriesRequest) ProtoMessage() {}
 
 func (x *ListRepositoriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[67]
+	mi := &file_control_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4395,7 +4241,7 @@ func (x *ListRepositoriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRepositoriesRequest.ProtoReflect.Descriptor instead.
 func (*ListRepositoriesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{67}
+	return file_control_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ListRepositoriesRequest) GetHost() string {
@@ -4421,7 +4267,7 @@ type BuildChunk struct {
 
 func (x *BuildChunk) Reset() {
 	*x = BuildChunk{}
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4433,7 +4279,7 @@ func (x *BuildChunk) String() string {
 func (*BuildChunk) ProtoMessage() {}
 
 func (x *BuildChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[68]
+	mi := &file_control_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4446,7 +4292,7 @@ func (x *BuildChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BuildChunk.ProtoReflect.Descriptor instead.
 func (*BuildChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{68}
+	return file_control_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *BuildChunk) GetData() []byte {
@@ -4467,7 +4313,7 @@ type ImportBuildRequest struct {
 
 func (x *ImportBuildRequest) Reset() {
 	*x = ImportBuildRequest{}
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4479,7 +4325,7 @@ func (x *ImportBuildRequest) String() string {
 func (*ImportBuildRequest) ProtoMessage() {}
 
 func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[69]
+	mi := &file_control_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4492,7 +4338,7 @@ func (x *ImportBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBuildRequest.ProtoReflect.Descriptor instead.
 func (*ImportBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{69}
+	return file_control_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ImportBuildRequest) GetApp() string {
@@ -4527,7 +4373,7 @@ type WatchBuildRequest struct {
 
 func (x *WatchBuildRequest) Reset() {
 	*x = WatchBuildRequest{}
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4539,7 +4385,7 @@ func (x *WatchBuildRequest) String() string {
 func (*WatchBuildRequest) ProtoMessage() {}
 
 func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[70]
+	mi := &file_control_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4552,7 +4398,7 @@ func (x *WatchBuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchBuildRequest.ProtoReflect.Descriptor instead.
 func (*WatchBuildRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{70}
+	return file_control_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *WatchBuildRequest) GetApp() string {
@@ -4588,7 +4434,7 @@ type DiffReleasesRequest struct {
 
 func (x *DiffReleasesRequest) Reset() {
 	*x = DiffReleasesRequest{}
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4600,7 +4446,7 @@ func (x *DiffReleasesRequest) String() string {
 func (*DiffReleasesRequest) ProtoMessage() {}
 
 func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[71]
+	mi := &file_control_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4613,7 +4459,7 @@ func (x *DiffReleasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffReleasesRequest.ProtoReflect.Descriptor instead.
 func (*DiffReleasesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{71}
+	return file_control_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *DiffReleasesRequest) GetApp() string {
@@ -4654,7 +4500,7 @@ type EnvReply struct {
 
 func (x *EnvReply) Reset() {
 	*x = EnvReply{}
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4666,7 +4512,7 @@ func (x *EnvReply) String() string {
 func (*EnvReply) ProtoMessage() {}
 
 func (x *EnvReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[72]
+	mi := &file_control_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4679,7 +4525,7 @@ func (x *EnvReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnvReply.ProtoReflect.Descriptor instead.
 func (*EnvReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{72}
+	return file_control_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *EnvReply) GetEnv() map[string]string {
@@ -4717,7 +4563,7 @@ type SetEnvRequest struct {
 
 func (x *SetEnvRequest) Reset() {
 	*x = SetEnvRequest{}
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4729,7 +4575,7 @@ func (x *SetEnvRequest) String() string {
 func (*SetEnvRequest) ProtoMessage() {}
 
 func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[73]
+	mi := &file_control_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4742,7 +4588,7 @@ func (x *SetEnvRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnvRequest.ProtoReflect.Descriptor instead.
 func (*SetEnvRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{73}
+	return file_control_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *SetEnvRequest) GetApp() string {
@@ -4812,7 +4658,7 @@ type SetPipelineRequest struct {
 
 func (x *SetPipelineRequest) Reset() {
 	*x = SetPipelineRequest{}
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4824,7 +4670,7 @@ func (x *SetPipelineRequest) String() string {
 func (*SetPipelineRequest) ProtoMessage() {}
 
 func (x *SetPipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[74]
+	mi := &file_control_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4837,7 +4683,7 @@ func (x *SetPipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPipelineRequest.ProtoReflect.Descriptor instead.
 func (*SetPipelineRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{74}
+	return file_control_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *SetPipelineRequest) GetApp() string {
@@ -4873,7 +4719,7 @@ type FreezeAppRequest struct {
 
 func (x *FreezeAppRequest) Reset() {
 	*x = FreezeAppRequest{}
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4885,7 +4731,7 @@ func (x *FreezeAppRequest) String() string {
 func (*FreezeAppRequest) ProtoMessage() {}
 
 func (x *FreezeAppRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[75]
+	mi := &file_control_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4898,7 +4744,7 @@ func (x *FreezeAppRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreezeAppRequest.ProtoReflect.Descriptor instead.
 func (*FreezeAppRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{75}
+	return file_control_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *FreezeAppRequest) GetApp() string {
@@ -4940,7 +4786,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4952,7 +4798,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[76]
+	mi := &file_control_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4965,7 +4811,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{76}
+	return file_control_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ProposeRequest) GetApp() string {
@@ -5000,7 +4846,7 @@ type GetProposalRequest struct {
 
 func (x *GetProposalRequest) Reset() {
 	*x = GetProposalRequest{}
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5012,7 +4858,7 @@ func (x *GetProposalRequest) String() string {
 func (*GetProposalRequest) ProtoMessage() {}
 
 func (x *GetProposalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[77]
+	mi := &file_control_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5025,7 +4871,7 @@ func (x *GetProposalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetProposalRequest.ProtoReflect.Descriptor instead.
 func (*GetProposalRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{77}
+	return file_control_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *GetProposalRequest) GetApp() string {
@@ -5066,7 +4912,7 @@ type ScaleRequest struct {
 
 func (x *ScaleRequest) Reset() {
 	*x = ScaleRequest{}
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5078,7 +4924,7 @@ func (x *ScaleRequest) String() string {
 func (*ScaleRequest) ProtoMessage() {}
 
 func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[78]
+	mi := &file_control_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5091,7 +4937,7 @@ func (x *ScaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScaleRequest.ProtoReflect.Descriptor instead.
 func (*ScaleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{78}
+	return file_control_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ScaleRequest) GetApp() string {
@@ -5168,7 +5014,7 @@ type WhyNotRequest struct {
 
 func (x *WhyNotRequest) Reset() {
 	*x = WhyNotRequest{}
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5180,7 +5026,7 @@ func (x *WhyNotRequest) String() string {
 func (*WhyNotRequest) ProtoMessage() {}
 
 func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[79]
+	mi := &file_control_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5193,7 +5039,7 @@ func (x *WhyNotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyNotRequest.ProtoReflect.Descriptor instead.
 func (*WhyNotRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{79}
+	return file_control_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *WhyNotRequest) GetApp() string {
@@ -5239,7 +5085,7 @@ type WhatIfRequest struct {
 
 func (x *WhatIfRequest) Reset() {
 	*x = WhatIfRequest{}
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5251,7 +5097,7 @@ func (x *WhatIfRequest) String() string {
 func (*WhatIfRequest) ProtoMessage() {}
 
 func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[80]
+	mi := &file_control_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5264,7 +5110,7 @@ func (x *WhatIfRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhatIfRequest.ProtoReflect.Descriptor instead.
 func (*WhatIfRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{80}
+	return file_control_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *WhatIfRequest) GetApp() string {
@@ -5391,7 +5237,7 @@ type NewNodes struct {
 
 func (x *NewNodes) Reset() {
 	*x = NewNodes{}
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5403,7 +5249,7 @@ func (x *NewNodes) String() string {
 func (*NewNodes) ProtoMessage() {}
 
 func (x *NewNodes) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[81]
+	mi := &file_control_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5416,7 +5262,7 @@ func (x *NewNodes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewNodes.ProtoReflect.Descriptor instead.
 func (*NewNodes) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{81}
+	return file_control_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *NewNodes) GetCount() int32 {
@@ -5442,7 +5288,7 @@ type NewScale struct {
 
 func (x *NewScale) Reset() {
 	*x = NewScale{}
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5454,7 +5300,7 @@ func (x *NewScale) String() string {
 func (*NewScale) ProtoMessage() {}
 
 func (x *NewScale) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[82]
+	mi := &file_control_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5467,7 +5313,7 @@ func (x *NewScale) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewScale.ProtoReflect.Descriptor instead.
 func (*NewScale) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{82}
+	return file_control_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *NewScale) GetCounts() map[string]int64 {
@@ -5485,7 +5331,7 @@ type CapacityRequest struct {
 
 func (x *CapacityRequest) Reset() {
 	*x = CapacityRequest{}
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5497,7 +5343,7 @@ func (x *CapacityRequest) String() string {
 func (*CapacityRequest) ProtoMessage() {}
 
 func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[83]
+	mi := &file_control_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5510,7 +5356,7 @@ func (x *CapacityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CapacityRequest.ProtoReflect.Descriptor instead.
 func (*CapacityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{83}
+	return file_control_proto_rawDescGZIP(), []int{81}
 }
 
 type ListRisksRequest struct {
@@ -5521,7 +5367,7 @@ type ListRisksRequest struct {
 
 func (x *ListRisksRequest) Reset() {
 	*x = ListRisksRequest{}
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5533,7 +5379,7 @@ func (x *ListRisksRequest) String() string {
 func (*ListRisksRequest) ProtoMessage() {}
 
 func (x *ListRisksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[84]
+	mi := &file_control_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5546,7 +5392,7 @@ func (x *ListRisksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRisksRequest.ProtoReflect.Descriptor instead.
 func (*ListRisksRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{84}
+	return file_control_proto_rawDescGZIP(), []int{82}
 }
 
 type NodeRequest struct {
@@ -5559,7 +5405,7 @@ type NodeRequest struct {
 
 func (x *NodeRequest) Reset() {
 	*x = NodeRequest{}
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5571,7 +5417,7 @@ func (x *NodeRequest) String() string {
 func (*NodeRequest) ProtoMessage() {}
 
 func (x *NodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[85]
+	mi := &file_control_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5584,7 +5430,7 @@ func (x *NodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRequest.ProtoReflect.Descriptor instead.
 func (*NodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{85}
+	return file_control_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *NodeRequest) GetNode() string {
@@ -5619,7 +5465,7 @@ type UpdateNodeRequest struct {
 
 func (x *UpdateNodeRequest) Reset() {
 	*x = UpdateNodeRequest{}
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5631,7 +5477,7 @@ func (x *UpdateNodeRequest) String() string {
 func (*UpdateNodeRequest) ProtoMessage() {}
 
 func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[86]
+	mi := &file_control_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5644,7 +5490,7 @@ func (x *UpdateNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateNodeRequest.ProtoReflect.Descriptor instead.
 func (*UpdateNodeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{86}
+	return file_control_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *UpdateNodeRequest) GetNode() string {
@@ -5712,7 +5558,7 @@ type SpreadCopiesRequest struct {
 
 func (x *SpreadCopiesRequest) Reset() {
 	*x = SpreadCopiesRequest{}
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5724,7 +5570,7 @@ func (x *SpreadCopiesRequest) String() string {
 func (*SpreadCopiesRequest) ProtoMessage() {}
 
 func (x *SpreadCopiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[87]
+	mi := &file_control_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5737,7 +5583,7 @@ func (x *SpreadCopiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpreadCopiesRequest.ProtoReflect.Descriptor instead.
 func (*SpreadCopiesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{87}
+	return file_control_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *SpreadCopiesRequest) GetRequestId() string {
@@ -5755,7 +5601,7 @@ type ListServersRequest struct {
 
 func (x *ListServersRequest) Reset() {
 	*x = ListServersRequest{}
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5767,7 +5613,7 @@ func (x *ListServersRequest) String() string {
 func (*ListServersRequest) ProtoMessage() {}
 
 func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[88]
+	mi := &file_control_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5780,7 +5626,7 @@ func (x *ListServersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListServersRequest.ProtoReflect.Descriptor instead.
 func (*ListServersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{88}
+	return file_control_proto_rawDescGZIP(), []int{86}
 }
 
 type SetEncryptionRequest struct {
@@ -5793,7 +5639,7 @@ type SetEncryptionRequest struct {
 
 func (x *SetEncryptionRequest) Reset() {
 	*x = SetEncryptionRequest{}
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5805,7 +5651,7 @@ func (x *SetEncryptionRequest) String() string {
 func (*SetEncryptionRequest) ProtoMessage() {}
 
 func (x *SetEncryptionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[89]
+	mi := &file_control_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5818,7 +5664,7 @@ func (x *SetEncryptionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEncryptionRequest.ProtoReflect.Descriptor instead.
 func (*SetEncryptionRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{89}
+	return file_control_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *SetEncryptionRequest) GetOn() bool {
@@ -5843,7 +5689,7 @@ type PlanUpgradeRequest struct {
 
 func (x *PlanUpgradeRequest) Reset() {
 	*x = PlanUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5855,7 +5701,7 @@ func (x *PlanUpgradeRequest) String() string {
 func (*PlanUpgradeRequest) ProtoMessage() {}
 
 func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[90]
+	mi := &file_control_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5868,7 +5714,7 @@ func (x *PlanUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*PlanUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{90}
+	return file_control_proto_rawDescGZIP(), []int{88}
 }
 
 type FinishUpgradeRequest struct {
@@ -5880,7 +5726,7 @@ type FinishUpgradeRequest struct {
 
 func (x *FinishUpgradeRequest) Reset() {
 	*x = FinishUpgradeRequest{}
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5892,7 +5738,7 @@ func (x *FinishUpgradeRequest) String() string {
 func (*FinishUpgradeRequest) ProtoMessage() {}
 
 func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[91]
+	mi := &file_control_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5905,7 +5751,7 @@ func (x *FinishUpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishUpgradeRequest.ProtoReflect.Descriptor instead.
 func (*FinishUpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{91}
+	return file_control_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *FinishUpgradeRequest) GetRequestId() string {
@@ -5927,7 +5773,7 @@ type ServerRequest struct {
 
 func (x *ServerRequest) Reset() {
 	*x = ServerRequest{}
-	mi := &file_control_proto_msgTypes[92]
+	mi := &file_control_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5939,7 +5785,7 @@ func (x *ServerRequest) String() string {
 func (*ServerRequest) ProtoMessage() {}
 
 func (x *ServerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[92]
+	mi := &file_control_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5952,7 +5798,7 @@ func (x *ServerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerRequest.ProtoReflect.Descriptor instead.
 func (*ServerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{92}
+	return file_control_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *ServerRequest) GetServer() string {
@@ -5984,7 +5830,7 @@ type ListAuthoritiesRequest struct {
 
 func (x *ListAuthoritiesRequest) Reset() {
 	*x = ListAuthoritiesRequest{}
-	mi := &file_control_proto_msgTypes[93]
+	mi := &file_control_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5996,7 +5842,7 @@ func (x *ListAuthoritiesRequest) String() string {
 func (*ListAuthoritiesRequest) ProtoMessage() {}
 
 func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[93]
+	mi := &file_control_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6009,7 +5855,7 @@ func (x *ListAuthoritiesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuthoritiesRequest.ProtoReflect.Descriptor instead.
 func (*ListAuthoritiesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{93}
+	return file_control_proto_rawDescGZIP(), []int{91}
 }
 
 type RotateAuthorityRequest struct {
@@ -6024,7 +5870,7 @@ type RotateAuthorityRequest struct {
 
 func (x *RotateAuthorityRequest) Reset() {
 	*x = RotateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[94]
+	mi := &file_control_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6036,7 +5882,7 @@ func (x *RotateAuthorityRequest) String() string {
 func (*RotateAuthorityRequest) ProtoMessage() {}
 
 func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[94]
+	mi := &file_control_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6049,7 +5895,7 @@ func (x *RotateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RotateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{94}
+	return file_control_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *RotateAuthorityRequest) GetLeave() []string {
@@ -6075,7 +5921,7 @@ type BackupRequest struct {
 
 func (x *BackupRequest) Reset() {
 	*x = BackupRequest{}
-	mi := &file_control_proto_msgTypes[95]
+	mi := &file_control_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6087,7 +5933,7 @@ func (x *BackupRequest) String() string {
 func (*BackupRequest) ProtoMessage() {}
 
 func (x *BackupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[95]
+	mi := &file_control_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6100,7 +5946,7 @@ func (x *BackupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupRequest.ProtoReflect.Descriptor instead.
 func (*BackupRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{95}
+	return file_control_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *BackupRequest) GetPassphrase() string {
@@ -6119,7 +5965,7 @@ type BackupChunk struct {
 
 func (x *BackupChunk) Reset() {
 	*x = BackupChunk{}
-	mi := &file_control_proto_msgTypes[96]
+	mi := &file_control_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6131,7 +5977,7 @@ func (x *BackupChunk) String() string {
 func (*BackupChunk) ProtoMessage() {}
 
 func (x *BackupChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[96]
+	mi := &file_control_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6144,7 +5990,7 @@ func (x *BackupChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupChunk.ProtoReflect.Descriptor instead.
 func (*BackupChunk) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{96}
+	return file_control_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *BackupChunk) GetData() []byte {
@@ -6162,7 +6008,7 @@ type ListImagesRequest struct {
 
 func (x *ListImagesRequest) Reset() {
 	*x = ListImagesRequest{}
-	mi := &file_control_proto_msgTypes[97]
+	mi := &file_control_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6174,7 +6020,7 @@ func (x *ListImagesRequest) String() string {
 func (*ListImagesRequest) ProtoMessage() {}
 
 func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[97]
+	mi := &file_control_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6187,7 +6033,7 @@ func (x *ListImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImagesRequest.ProtoReflect.Descriptor instead.
 func (*ListImagesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{97}
+	return file_control_proto_rawDescGZIP(), []int{95}
 }
 
 type PushImageRequest struct {
@@ -6202,7 +6048,7 @@ type PushImageRequest struct {
 
 func (x *PushImageRequest) Reset() {
 	*x = PushImageRequest{}
-	mi := &file_control_proto_msgTypes[98]
+	mi := &file_control_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6214,7 +6060,7 @@ func (x *PushImageRequest) String() string {
 func (*PushImageRequest) ProtoMessage() {}
 
 func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[98]
+	mi := &file_control_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6227,7 +6073,7 @@ func (x *PushImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushImageRequest.ProtoReflect.Descriptor instead.
 func (*PushImageRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{98}
+	return file_control_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *PushImageRequest) GetNames() []string {
@@ -6252,7 +6098,7 @@ type ListCertificatesRequest struct {
 
 func (x *ListCertificatesRequest) Reset() {
 	*x = ListCertificatesRequest{}
-	mi := &file_control_proto_msgTypes[99]
+	mi := &file_control_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6264,7 +6110,7 @@ func (x *ListCertificatesRequest) String() string {
 func (*ListCertificatesRequest) ProtoMessage() {}
 
 func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[99]
+	mi := &file_control_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6277,7 +6123,7 @@ func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCertificatesRequest.ProtoReflect.Descriptor instead.
 func (*ListCertificatesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{99}
+	return file_control_proto_rawDescGZIP(), []int{97}
 }
 
 type PutCertificateRequest struct {
@@ -6291,7 +6137,7 @@ type PutCertificateRequest struct {
 
 func (x *PutCertificateRequest) Reset() {
 	*x = PutCertificateRequest{}
-	mi := &file_control_proto_msgTypes[100]
+	mi := &file_control_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6303,7 +6149,7 @@ func (x *PutCertificateRequest) String() string {
 func (*PutCertificateRequest) ProtoMessage() {}
 
 func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[100]
+	mi := &file_control_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6316,7 +6162,7 @@ func (x *PutCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{100}
+	return file_control_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *PutCertificateRequest) GetPem() []byte {
@@ -6350,7 +6196,7 @@ type CertificateRequest struct {
 
 func (x *CertificateRequest) Reset() {
 	*x = CertificateRequest{}
-	mi := &file_control_proto_msgTypes[101]
+	mi := &file_control_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6362,7 +6208,7 @@ func (x *CertificateRequest) String() string {
 func (*CertificateRequest) ProtoMessage() {}
 
 func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[101]
+	mi := &file_control_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6375,7 +6221,7 @@ func (x *CertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateRequest.ProtoReflect.Descriptor instead.
 func (*CertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{101}
+	return file_control_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *CertificateRequest) GetId() string {
@@ -6404,7 +6250,7 @@ type UseCertificateRequest struct {
 
 func (x *UseCertificateRequest) Reset() {
 	*x = UseCertificateRequest{}
-	mi := &file_control_proto_msgTypes[102]
+	mi := &file_control_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6416,7 +6262,7 @@ func (x *UseCertificateRequest) String() string {
 func (*UseCertificateRequest) ProtoMessage() {}
 
 func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[102]
+	mi := &file_control_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6429,7 +6275,7 @@ func (x *UseCertificateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseCertificateRequest.ProtoReflect.Descriptor instead.
 func (*UseCertificateRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{102}
+	return file_control_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *UseCertificateRequest) GetApp() string {
@@ -6468,7 +6314,7 @@ type GetCertificateAuthorityRequest struct {
 
 func (x *GetCertificateAuthorityRequest) Reset() {
 	*x = GetCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[103]
+	mi := &file_control_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6480,7 +6326,7 @@ func (x *GetCertificateAuthorityRequest) String() string {
 func (*GetCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[103]
+	mi := &file_control_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6493,7 +6339,7 @@ func (x *GetCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*GetCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{103}
+	return file_control_proto_rawDescGZIP(), []int{101}
 }
 
 type PutCertificateAuthorityRequest struct {
@@ -6507,7 +6353,7 @@ type PutCertificateAuthorityRequest struct {
 
 func (x *PutCertificateAuthorityRequest) Reset() {
 	*x = PutCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[104]
+	mi := &file_control_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6519,7 +6365,7 @@ func (x *PutCertificateAuthorityRequest) String() string {
 func (*PutCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[104]
+	mi := &file_control_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6532,7 +6378,7 @@ func (x *PutCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*PutCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{104}
+	return file_control_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *PutCertificateAuthorityRequest) GetAuthority() []byte {
@@ -6565,7 +6411,7 @@ type RemoveCertificateAuthorityRequest struct {
 
 func (x *RemoveCertificateAuthorityRequest) Reset() {
 	*x = RemoveCertificateAuthorityRequest{}
-	mi := &file_control_proto_msgTypes[105]
+	mi := &file_control_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6577,7 +6423,7 @@ func (x *RemoveCertificateAuthorityRequest) String() string {
 func (*RemoveCertificateAuthorityRequest) ProtoMessage() {}
 
 func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[105]
+	mi := &file_control_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6590,7 +6436,7 @@ func (x *RemoveCertificateAuthorityRequest) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use RemoveCertificateAuthorityRequest.ProtoReflect.Descriptor instead.
 func (*RemoveCertificateAuthorityRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{105}
+	return file_control_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *RemoveCertificateAuthorityRequest) GetRequestId() string {
@@ -6608,7 +6454,7 @@ type ListDNSProvidersRequest struct {
 
 func (x *ListDNSProvidersRequest) Reset() {
 	*x = ListDNSProvidersRequest{}
-	mi := &file_control_proto_msgTypes[106]
+	mi := &file_control_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6620,7 +6466,7 @@ func (x *ListDNSProvidersRequest) String() string {
 func (*ListDNSProvidersRequest) ProtoMessage() {}
 
 func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[106]
+	mi := &file_control_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6633,7 +6479,7 @@ func (x *ListDNSProvidersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDNSProvidersRequest.ProtoReflect.Descriptor instead.
 func (*ListDNSProvidersRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{106}
+	return file_control_proto_rawDescGZIP(), []int{104}
 }
 
 type PutDNSProviderRequest struct {
@@ -6651,7 +6497,7 @@ type PutDNSProviderRequest struct {
 
 func (x *PutDNSProviderRequest) Reset() {
 	*x = PutDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[107]
+	mi := &file_control_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6663,7 +6509,7 @@ func (x *PutDNSProviderRequest) String() string {
 func (*PutDNSProviderRequest) ProtoMessage() {}
 
 func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[107]
+	mi := &file_control_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6676,7 +6522,7 @@ func (x *PutDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{107}
+	return file_control_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *PutDNSProviderRequest) GetName() string {
@@ -6724,7 +6570,7 @@ type RemoveDNSProviderRequest struct {
 
 func (x *RemoveDNSProviderRequest) Reset() {
 	*x = RemoveDNSProviderRequest{}
-	mi := &file_control_proto_msgTypes[108]
+	mi := &file_control_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6736,7 +6582,7 @@ func (x *RemoveDNSProviderRequest) String() string {
 func (*RemoveDNSProviderRequest) ProtoMessage() {}
 
 func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[108]
+	mi := &file_control_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6749,7 +6595,7 @@ func (x *RemoveDNSProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveDNSProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveDNSProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{108}
+	return file_control_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *RemoveDNSProviderRequest) GetName() string {
@@ -6774,7 +6620,7 @@ type GetEdgeRequest struct {
 
 func (x *GetEdgeRequest) Reset() {
 	*x = GetEdgeRequest{}
-	mi := &file_control_proto_msgTypes[109]
+	mi := &file_control_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6786,7 +6632,7 @@ func (x *GetEdgeRequest) String() string {
 func (*GetEdgeRequest) ProtoMessage() {}
 
 func (x *GetEdgeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[109]
+	mi := &file_control_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6799,7 +6645,7 @@ func (x *GetEdgeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEdgeRequest.ProtoReflect.Descriptor instead.
 func (*GetEdgeRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{109}
+	return file_control_proto_rawDescGZIP(), []int{107}
 }
 
 type PutAddressRequest struct {
@@ -6815,7 +6661,7 @@ type PutAddressRequest struct {
 
 func (x *PutAddressRequest) Reset() {
 	*x = PutAddressRequest{}
-	mi := &file_control_proto_msgTypes[110]
+	mi := &file_control_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6827,7 +6673,7 @@ func (x *PutAddressRequest) String() string {
 func (*PutAddressRequest) ProtoMessage() {}
 
 func (x *PutAddressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[110]
+	mi := &file_control_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6840,7 +6686,7 @@ func (x *PutAddressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAddressRequest.ProtoReflect.Descriptor instead.
 func (*PutAddressRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{110}
+	return file_control_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *PutAddressRequest) GetAddress() string {
@@ -6888,7 +6734,7 @@ type RemoveAddressRequest struct {
 
 func (x *RemoveAddressRequest) Reset() {
 	*x = RemoveAddressRequest{}
-	mi := &file_control_proto_msgTypes[111]
+	mi := &file_control_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6900,7 +6746,7 @@ func (x *RemoveAddressRequest) String() string {
 func (*RemoveAddressRequest) ProtoMessage() {}
 
 func (x *RemoveAddressRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[111]
+	mi := &file_control_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6913,7 +6759,7 @@ func (x *RemoveAddressRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAddressRequest.ProtoReflect.Descriptor instead.
 func (*RemoveAddressRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{111}
+	return file_control_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *RemoveAddressRequest) GetAddress() string {
@@ -6938,7 +6784,7 @@ type ListDrainsRequest struct {
 
 func (x *ListDrainsRequest) Reset() {
 	*x = ListDrainsRequest{}
-	mi := &file_control_proto_msgTypes[112]
+	mi := &file_control_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6950,7 +6796,7 @@ func (x *ListDrainsRequest) String() string {
 func (*ListDrainsRequest) ProtoMessage() {}
 
 func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[112]
+	mi := &file_control_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6963,7 +6809,7 @@ func (x *ListDrainsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDrainsRequest.ProtoReflect.Descriptor instead.
 func (*ListDrainsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{112}
+	return file_control_proto_rawDescGZIP(), []int{110}
 }
 
 type PutDrainRequest struct {
@@ -6979,7 +6825,7 @@ type PutDrainRequest struct {
 
 func (x *PutDrainRequest) Reset() {
 	*x = PutDrainRequest{}
-	mi := &file_control_proto_msgTypes[113]
+	mi := &file_control_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6991,7 +6837,7 @@ func (x *PutDrainRequest) String() string {
 func (*PutDrainRequest) ProtoMessage() {}
 
 func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[113]
+	mi := &file_control_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7004,7 +6850,7 @@ func (x *PutDrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDrainRequest.ProtoReflect.Descriptor instead.
 func (*PutDrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{113}
+	return file_control_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *PutDrainRequest) GetName() string {
@@ -7052,7 +6898,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_control_proto_msgTypes[114]
+	mi := &file_control_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7064,7 +6910,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[114]
+	mi := &file_control_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7077,7 +6923,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{114}
+	return file_control_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *DrainRequest) GetName() string {
@@ -7108,7 +6954,7 @@ type PutChannelRequest struct {
 
 func (x *PutChannelRequest) Reset() {
 	*x = PutChannelRequest{}
-	mi := &file_control_proto_msgTypes[115]
+	mi := &file_control_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7120,7 +6966,7 @@ func (x *PutChannelRequest) String() string {
 func (*PutChannelRequest) ProtoMessage() {}
 
 func (x *PutChannelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[115]
+	mi := &file_control_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7133,7 +6979,7 @@ func (x *PutChannelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutChannelRequest.ProtoReflect.Descriptor instead.
 func (*PutChannelRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{115}
+	return file_control_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *PutChannelRequest) GetApp() string {
@@ -7190,7 +7036,7 @@ type ChannelRequest struct {
 
 func (x *ChannelRequest) Reset() {
 	*x = ChannelRequest{}
-	mi := &file_control_proto_msgTypes[116]
+	mi := &file_control_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7202,7 +7048,7 @@ func (x *ChannelRequest) String() string {
 func (*ChannelRequest) ProtoMessage() {}
 
 func (x *ChannelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[116]
+	mi := &file_control_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7215,7 +7061,7 @@ func (x *ChannelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChannelRequest.ProtoReflect.Descriptor instead.
 func (*ChannelRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{116}
+	return file_control_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *ChannelRequest) GetApp() string {
@@ -7258,7 +7104,7 @@ type SilenceRequest struct {
 
 func (x *SilenceRequest) Reset() {
 	*x = SilenceRequest{}
-	mi := &file_control_proto_msgTypes[117]
+	mi := &file_control_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7270,7 +7116,7 @@ func (x *SilenceRequest) String() string {
 func (*SilenceRequest) ProtoMessage() {}
 
 func (x *SilenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[117]
+	mi := &file_control_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7283,7 +7129,7 @@ func (x *SilenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SilenceRequest.ProtoReflect.Descriptor instead.
 func (*SilenceRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{117}
+	return file_control_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *SilenceRequest) GetApp() string {
@@ -7324,7 +7170,7 @@ type PublishConsoleRequest struct {
 
 func (x *PublishConsoleRequest) Reset() {
 	*x = PublishConsoleRequest{}
-	mi := &file_control_proto_msgTypes[118]
+	mi := &file_control_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7336,7 +7182,7 @@ func (x *PublishConsoleRequest) String() string {
 func (*PublishConsoleRequest) ProtoMessage() {}
 
 func (x *PublishConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[118]
+	mi := &file_control_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7349,7 +7195,7 @@ func (x *PublishConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishConsoleRequest.ProtoReflect.Descriptor instead.
 func (*PublishConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{118}
+	return file_control_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *PublishConsoleRequest) GetName() string {
@@ -7374,7 +7220,7 @@ type ListRegistriesRequest struct {
 
 func (x *ListRegistriesRequest) Reset() {
 	*x = ListRegistriesRequest{}
-	mi := &file_control_proto_msgTypes[119]
+	mi := &file_control_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7386,7 +7232,7 @@ func (x *ListRegistriesRequest) String() string {
 func (*ListRegistriesRequest) ProtoMessage() {}
 
 func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[119]
+	mi := &file_control_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7399,7 +7245,7 @@ func (x *ListRegistriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRegistriesRequest.ProtoReflect.Descriptor instead.
 func (*ListRegistriesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{119}
+	return file_control_proto_rawDescGZIP(), []int{117}
 }
 
 type PutRegistryRequest struct {
@@ -7414,7 +7260,7 @@ type PutRegistryRequest struct {
 
 func (x *PutRegistryRequest) Reset() {
 	*x = PutRegistryRequest{}
-	mi := &file_control_proto_msgTypes[120]
+	mi := &file_control_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7426,7 +7272,7 @@ func (x *PutRegistryRequest) String() string {
 func (*PutRegistryRequest) ProtoMessage() {}
 
 func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[120]
+	mi := &file_control_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7439,7 +7285,7 @@ func (x *PutRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRegistryRequest.ProtoReflect.Descriptor instead.
 func (*PutRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{120}
+	return file_control_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *PutRegistryRequest) GetServer() string {
@@ -7480,7 +7326,7 @@ type RemoveRegistryRequest struct {
 
 func (x *RemoveRegistryRequest) Reset() {
 	*x = RemoveRegistryRequest{}
-	mi := &file_control_proto_msgTypes[121]
+	mi := &file_control_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7492,7 +7338,7 @@ func (x *RemoveRegistryRequest) String() string {
 func (*RemoveRegistryRequest) ProtoMessage() {}
 
 func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[121]
+	mi := &file_control_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7505,7 +7351,7 @@ func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegistryRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{121}
+	return file_control_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *RemoveRegistryRequest) GetServer() string {
@@ -7530,7 +7376,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_control_proto_msgTypes[122]
+	mi := &file_control_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7542,7 +7388,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[122]
+	mi := &file_control_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7555,7 +7401,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{122}
+	return file_control_proto_rawDescGZIP(), []int{120}
 }
 
 type CreateTokenRequest struct {
@@ -7573,7 +7419,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_control_proto_msgTypes[123]
+	mi := &file_control_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7585,7 +7431,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[123]
+	mi := &file_control_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7598,7 +7444,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{123}
+	return file_control_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *CreateTokenRequest) GetName() string {
@@ -7660,7 +7506,7 @@ type CreateTokenReply struct {
 
 func (x *CreateTokenReply) Reset() {
 	*x = CreateTokenReply{}
-	mi := &file_control_proto_msgTypes[124]
+	mi := &file_control_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7672,7 +7518,7 @@ func (x *CreateTokenReply) String() string {
 func (*CreateTokenReply) ProtoMessage() {}
 
 func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[124]
+	mi := &file_control_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7685,7 +7531,7 @@ func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenReply.ProtoReflect.Descriptor instead.
 func (*CreateTokenReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{124}
+	return file_control_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *CreateTokenReply) GetToken() []byte {
@@ -7712,7 +7558,7 @@ type TokenRequest struct {
 
 func (x *TokenRequest) Reset() {
 	*x = TokenRequest{}
-	mi := &file_control_proto_msgTypes[125]
+	mi := &file_control_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7724,7 +7570,7 @@ func (x *TokenRequest) String() string {
 func (*TokenRequest) ProtoMessage() {}
 
 func (x *TokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[125]
+	mi := &file_control_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7737,7 +7583,7 @@ func (x *TokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRequest.ProtoReflect.Descriptor instead.
 func (*TokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{125}
+	return file_control_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *TokenRequest) GetToken() string {
@@ -7764,7 +7610,7 @@ type RotateJoinTokenRequest struct {
 
 func (x *RotateJoinTokenRequest) Reset() {
 	*x = RotateJoinTokenRequest{}
-	mi := &file_control_proto_msgTypes[126]
+	mi := &file_control_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7776,7 +7622,7 @@ func (x *RotateJoinTokenRequest) String() string {
 func (*RotateJoinTokenRequest) ProtoMessage() {}
 
 func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[126]
+	mi := &file_control_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7789,7 +7635,7 @@ func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*RotateJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{126}
+	return file_control_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RotateJoinTokenRequest) GetRole() string {
@@ -7814,7 +7660,7 @@ type GetLoginsRequest struct {
 
 func (x *GetLoginsRequest) Reset() {
 	*x = GetLoginsRequest{}
-	mi := &file_control_proto_msgTypes[127]
+	mi := &file_control_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7826,7 +7672,7 @@ func (x *GetLoginsRequest) String() string {
 func (*GetLoginsRequest) ProtoMessage() {}
 
 func (x *GetLoginsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[127]
+	mi := &file_control_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7839,7 +7685,7 @@ func (x *GetLoginsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoginsRequest.ProtoReflect.Descriptor instead.
 func (*GetLoginsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{127}
+	return file_control_proto_rawDescGZIP(), []int{125}
 }
 
 type PutLoginProviderRequest struct {
@@ -7853,7 +7699,7 @@ type PutLoginProviderRequest struct {
 
 func (x *PutLoginProviderRequest) Reset() {
 	*x = PutLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[128]
+	mi := &file_control_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7865,7 +7711,7 @@ func (x *PutLoginProviderRequest) String() string {
 func (*PutLoginProviderRequest) ProtoMessage() {}
 
 func (x *PutLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[128]
+	mi := &file_control_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7878,7 +7724,7 @@ func (x *PutLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{128}
+	return file_control_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *PutLoginProviderRequest) GetProvider() []byte {
@@ -7911,7 +7757,7 @@ type RemoveLoginProviderRequest struct {
 
 func (x *RemoveLoginProviderRequest) Reset() {
 	*x = RemoveLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[129]
+	mi := &file_control_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7923,7 +7769,7 @@ func (x *RemoveLoginProviderRequest) String() string {
 func (*RemoveLoginProviderRequest) ProtoMessage() {}
 
 func (x *RemoveLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[129]
+	mi := &file_control_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7936,7 +7782,7 @@ func (x *RemoveLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{129}
+	return file_control_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *RemoveLoginProviderRequest) GetRequestId() string {
@@ -7956,7 +7802,7 @@ type PutLoginRuleRequest struct {
 
 func (x *PutLoginRuleRequest) Reset() {
 	*x = PutLoginRuleRequest{}
-	mi := &file_control_proto_msgTypes[130]
+	mi := &file_control_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7968,7 +7814,7 @@ func (x *PutLoginRuleRequest) String() string {
 func (*PutLoginRuleRequest) ProtoMessage() {}
 
 func (x *PutLoginRuleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[130]
+	mi := &file_control_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7981,7 +7827,7 @@ func (x *PutLoginRuleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLoginRuleRequest.ProtoReflect.Descriptor instead.
 func (*PutLoginRuleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{130}
+	return file_control_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *PutLoginRuleRequest) GetRule() []byte {
@@ -8009,7 +7855,7 @@ type LoginNameRequest struct {
 
 func (x *LoginNameRequest) Reset() {
 	*x = LoginNameRequest{}
-	mi := &file_control_proto_msgTypes[131]
+	mi := &file_control_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8021,7 +7867,7 @@ func (x *LoginNameRequest) String() string {
 func (*LoginNameRequest) ProtoMessage() {}
 
 func (x *LoginNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[131]
+	mi := &file_control_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8034,7 +7880,7 @@ func (x *LoginNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginNameRequest.ProtoReflect.Descriptor instead.
 func (*LoginNameRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{131}
+	return file_control_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *LoginNameRequest) GetName() string {
@@ -8066,7 +7912,7 @@ type GetLoginProviderRequest struct {
 
 func (x *GetLoginProviderRequest) Reset() {
 	*x = GetLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[132]
+	mi := &file_control_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8078,7 +7924,7 @@ func (x *GetLoginProviderRequest) String() string {
 func (*GetLoginProviderRequest) ProtoMessage() {}
 
 func (x *GetLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[132]
+	mi := &file_control_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8091,7 +7937,7 @@ func (x *GetLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*GetLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{132}
+	return file_control_proto_rawDescGZIP(), []int{130}
 }
 
 type BeginLoginRequest struct {
@@ -8104,7 +7950,7 @@ type BeginLoginRequest struct {
 
 func (x *BeginLoginRequest) Reset() {
 	*x = BeginLoginRequest{}
-	mi := &file_control_proto_msgTypes[133]
+	mi := &file_control_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8116,7 +7962,7 @@ func (x *BeginLoginRequest) String() string {
 func (*BeginLoginRequest) ProtoMessage() {}
 
 func (x *BeginLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[133]
+	mi := &file_control_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8129,7 +7975,7 @@ func (x *BeginLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginLoginRequest.ProtoReflect.Descriptor instead.
 func (*BeginLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{133}
+	return file_control_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *BeginLoginRequest) GetSeed() string {
@@ -8155,7 +8001,7 @@ type BeginLoginReply struct {
 
 func (x *BeginLoginReply) Reset() {
 	*x = BeginLoginReply{}
-	mi := &file_control_proto_msgTypes[134]
+	mi := &file_control_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8167,7 +8013,7 @@ func (x *BeginLoginReply) String() string {
 func (*BeginLoginReply) ProtoMessage() {}
 
 func (x *BeginLoginReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[134]
+	mi := &file_control_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8180,7 +8026,7 @@ func (x *BeginLoginReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginLoginReply.ProtoReflect.Descriptor instead.
 func (*BeginLoginReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{134}
+	return file_control_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *BeginLoginReply) GetUrl() string {
@@ -8201,7 +8047,7 @@ type FinishLoginRequest struct {
 
 func (x *FinishLoginRequest) Reset() {
 	*x = FinishLoginRequest{}
-	mi := &file_control_proto_msgTypes[135]
+	mi := &file_control_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8213,7 +8059,7 @@ func (x *FinishLoginRequest) String() string {
 func (*FinishLoginRequest) ProtoMessage() {}
 
 func (x *FinishLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[135]
+	mi := &file_control_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8226,7 +8072,7 @@ func (x *FinishLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishLoginRequest.ProtoReflect.Descriptor instead.
 func (*FinishLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{135}
+	return file_control_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *FinishLoginRequest) GetBegun() *BeginLoginRequest {
@@ -8260,7 +8106,7 @@ type LoginReply struct {
 
 func (x *LoginReply) Reset() {
 	*x = LoginReply{}
-	mi := &file_control_proto_msgTypes[136]
+	mi := &file_control_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8272,7 +8118,7 @@ func (x *LoginReply) String() string {
 func (*LoginReply) ProtoMessage() {}
 
 func (x *LoginReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[136]
+	mi := &file_control_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8285,7 +8131,7 @@ func (x *LoginReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginReply.ProtoReflect.Descriptor instead.
 func (*LoginReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{136}
+	return file_control_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *LoginReply) GetToken() []byte {
@@ -8311,7 +8157,7 @@ type BeginDeviceLoginRequest struct {
 
 func (x *BeginDeviceLoginRequest) Reset() {
 	*x = BeginDeviceLoginRequest{}
-	mi := &file_control_proto_msgTypes[137]
+	mi := &file_control_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8323,7 +8169,7 @@ func (x *BeginDeviceLoginRequest) String() string {
 func (*BeginDeviceLoginRequest) ProtoMessage() {}
 
 func (x *BeginDeviceLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[137]
+	mi := &file_control_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8336,7 +8182,7 @@ func (x *BeginDeviceLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginDeviceLoginRequest.ProtoReflect.Descriptor instead.
 func (*BeginDeviceLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{137}
+	return file_control_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *BeginDeviceLoginRequest) GetFrom() string {
@@ -8355,7 +8201,7 @@ type DeviceLoginRequest struct {
 
 func (x *DeviceLoginRequest) Reset() {
 	*x = DeviceLoginRequest{}
-	mi := &file_control_proto_msgTypes[138]
+	mi := &file_control_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8367,7 +8213,7 @@ func (x *DeviceLoginRequest) String() string {
 func (*DeviceLoginRequest) ProtoMessage() {}
 
 func (x *DeviceLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[138]
+	mi := &file_control_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8380,7 +8226,7 @@ func (x *DeviceLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceLoginRequest.ProtoReflect.Descriptor instead.
 func (*DeviceLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{138}
+	return file_control_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *DeviceLoginRequest) GetRequest() string {
@@ -8399,7 +8245,7 @@ type LogInJobRequest struct {
 
 func (x *LogInJobRequest) Reset() {
 	*x = LogInJobRequest{}
-	mi := &file_control_proto_msgTypes[139]
+	mi := &file_control_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8411,7 +8257,7 @@ func (x *LogInJobRequest) String() string {
 func (*LogInJobRequest) ProtoMessage() {}
 
 func (x *LogInJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[139]
+	mi := &file_control_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8424,7 +8270,7 @@ func (x *LogInJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogInJobRequest.ProtoReflect.Descriptor instead.
 func (*LogInJobRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{139}
+	return file_control_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *LogInJobRequest) GetIdToken() string {
@@ -8442,7 +8288,7 @@ type GetCallerRequest struct {
 
 func (x *GetCallerRequest) Reset() {
 	*x = GetCallerRequest{}
-	mi := &file_control_proto_msgTypes[140]
+	mi := &file_control_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8454,7 +8300,7 @@ func (x *GetCallerRequest) String() string {
 func (*GetCallerRequest) ProtoMessage() {}
 
 func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[140]
+	mi := &file_control_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8467,7 +8313,7 @@ func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCallerRequest.ProtoReflect.Descriptor instead.
 func (*GetCallerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{140}
+	return file_control_proto_rawDescGZIP(), []int{138}
 }
 
 type OpenConsoleRequest struct {
@@ -8478,7 +8324,7 @@ type OpenConsoleRequest struct {
 
 func (x *OpenConsoleRequest) Reset() {
 	*x = OpenConsoleRequest{}
-	mi := &file_control_proto_msgTypes[141]
+	mi := &file_control_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8490,7 +8336,7 @@ func (x *OpenConsoleRequest) String() string {
 func (*OpenConsoleRequest) ProtoMessage() {}
 
 func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[141]
+	mi := &file_control_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8503,7 +8349,7 @@ func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenConsoleRequest.ProtoReflect.Descriptor instead.
 func (*OpenConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{141}
+	return file_control_proto_rawDescGZIP(), []int{139}
 }
 
 type SignInRequest struct {
@@ -8514,7 +8360,7 @@ type SignInRequest struct {
 
 func (x *SignInRequest) Reset() {
 	*x = SignInRequest{}
-	mi := &file_control_proto_msgTypes[142]
+	mi := &file_control_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8526,7 +8372,7 @@ func (x *SignInRequest) String() string {
 func (*SignInRequest) ProtoMessage() {}
 
 func (x *SignInRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[142]
+	mi := &file_control_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8539,7 +8385,7 @@ func (x *SignInRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInRequest.ProtoReflect.Descriptor instead.
 func (*SignInRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{142}
+	return file_control_proto_rawDescGZIP(), []int{140}
 }
 
 type SignOutRequest struct {
@@ -8550,7 +8396,7 @@ type SignOutRequest struct {
 
 func (x *SignOutRequest) Reset() {
 	*x = SignOutRequest{}
-	mi := &file_control_proto_msgTypes[143]
+	mi := &file_control_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8562,7 +8408,7 @@ func (x *SignOutRequest) String() string {
 func (*SignOutRequest) ProtoMessage() {}
 
 func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[143]
+	mi := &file_control_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8575,7 +8421,7 @@ func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutRequest.ProtoReflect.Descriptor instead.
 func (*SignOutRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{143}
+	return file_control_proto_rawDescGZIP(), []int{141}
 }
 
 type PassReply struct {
@@ -8589,7 +8435,7 @@ type PassReply struct {
 
 func (x *PassReply) Reset() {
 	*x = PassReply{}
-	mi := &file_control_proto_msgTypes[144]
+	mi := &file_control_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8601,7 +8447,7 @@ func (x *PassReply) String() string {
 func (*PassReply) ProtoMessage() {}
 
 func (x *PassReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[144]
+	mi := &file_control_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8614,7 +8460,7 @@ func (x *PassReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassReply.ProtoReflect.Descriptor instead.
 func (*PassReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{144}
+	return file_control_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *PassReply) GetSecret() string {
@@ -8646,7 +8492,7 @@ type ListPoolsRequest struct {
 
 func (x *ListPoolsRequest) Reset() {
 	*x = ListPoolsRequest{}
-	mi := &file_control_proto_msgTypes[145]
+	mi := &file_control_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8658,7 +8504,7 @@ func (x *ListPoolsRequest) String() string {
 func (*ListPoolsRequest) ProtoMessage() {}
 
 func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[145]
+	mi := &file_control_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8671,7 +8517,7 @@ func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolsRequest.ProtoReflect.Descriptor instead.
 func (*ListPoolsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{145}
+	return file_control_proto_rawDescGZIP(), []int{143}
 }
 
 type PutPoolRequest struct {
@@ -8684,7 +8530,7 @@ type PutPoolRequest struct {
 
 func (x *PutPoolRequest) Reset() {
 	*x = PutPoolRequest{}
-	mi := &file_control_proto_msgTypes[146]
+	mi := &file_control_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8696,7 +8542,7 @@ func (x *PutPoolRequest) String() string {
 func (*PutPoolRequest) ProtoMessage() {}
 
 func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[146]
+	mi := &file_control_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8709,7 +8555,7 @@ func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPoolRequest.ProtoReflect.Descriptor instead.
 func (*PutPoolRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{146}
+	return file_control_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *PutPoolRequest) GetPool() []byte {
@@ -8738,7 +8584,7 @@ type ListProcessesRequest struct {
 
 func (x *ListProcessesRequest) Reset() {
 	*x = ListProcessesRequest{}
-	mi := &file_control_proto_msgTypes[147]
+	mi := &file_control_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8750,7 +8596,7 @@ func (x *ListProcessesRequest) String() string {
 func (*ListProcessesRequest) ProtoMessage() {}
 
 func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[147]
+	mi := &file_control_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8763,7 +8609,7 @@ func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProcessesRequest.ProtoReflect.Descriptor instead.
 func (*ListProcessesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{147}
+	return file_control_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *ListProcessesRequest) GetApp() string {
@@ -8815,7 +8661,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_control_proto_msgTypes[148]
+	mi := &file_control_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8827,7 +8673,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[148]
+	mi := &file_control_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8840,7 +8686,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{148}
+	return file_control_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *RunRequest) GetApp() string {
@@ -8958,7 +8804,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_control_proto_msgTypes[149]
+	mi := &file_control_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8970,7 +8816,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[149]
+	mi := &file_control_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8983,7 +8829,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{149}
+	return file_control_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *Frame) GetKind() isFrame_Kind {
@@ -9204,7 +9050,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_control_proto_msgTypes[150]
+	mi := &file_control_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9216,7 +9062,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[150]
+	mi := &file_control_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9229,7 +9075,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{150}
+	return file_control_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *Open) GetKind() string {
@@ -9368,7 +9214,7 @@ type Resize struct {
 
 func (x *Resize) Reset() {
 	*x = Resize{}
-	mi := &file_control_proto_msgTypes[151]
+	mi := &file_control_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9380,7 +9226,7 @@ func (x *Resize) String() string {
 func (*Resize) ProtoMessage() {}
 
 func (x *Resize) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[151]
+	mi := &file_control_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9393,7 +9239,7 @@ func (x *Resize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resize.ProtoReflect.Descriptor instead.
 func (*Resize) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{151}
+	return file_control_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *Resize) GetRows() uint32 {
@@ -9419,7 +9265,7 @@ type Exit struct {
 
 func (x *Exit) Reset() {
 	*x = Exit{}
-	mi := &file_control_proto_msgTypes[152]
+	mi := &file_control_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9431,7 +9277,7 @@ func (x *Exit) String() string {
 func (*Exit) ProtoMessage() {}
 
 func (x *Exit) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[152]
+	mi := &file_control_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9444,7 +9290,7 @@ func (x *Exit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exit.ProtoReflect.Descriptor instead.
 func (*Exit) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{152}
+	return file_control_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *Exit) GetCode() int32 {
@@ -9467,7 +9313,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_control_proto_msgTypes[153]
+	mi := &file_control_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9479,7 +9325,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[153]
+	mi := &file_control_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9492,7 +9338,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{153}
+	return file_control_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *Failure) GetCode() string {
@@ -9532,7 +9378,7 @@ type DisksRequest struct {
 
 func (x *DisksRequest) Reset() {
 	*x = DisksRequest{}
-	mi := &file_control_proto_msgTypes[154]
+	mi := &file_control_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9544,7 +9390,7 @@ func (x *DisksRequest) String() string {
 func (*DisksRequest) ProtoMessage() {}
 
 func (x *DisksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[154]
+	mi := &file_control_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9557,7 +9403,7 @@ func (x *DisksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisksRequest.ProtoReflect.Descriptor instead.
 func (*DisksRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{154}
+	return file_control_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *DisksRequest) GetCached() bool {
@@ -9577,7 +9423,7 @@ type FreeDisksRequest struct {
 
 func (x *FreeDisksRequest) Reset() {
 	*x = FreeDisksRequest{}
-	mi := &file_control_proto_msgTypes[155]
+	mi := &file_control_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9589,7 +9435,7 @@ func (x *FreeDisksRequest) String() string {
 func (*FreeDisksRequest) ProtoMessage() {}
 
 func (x *FreeDisksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[155]
+	mi := &file_control_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9602,7 +9448,7 @@ func (x *FreeDisksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreeDisksRequest.ProtoReflect.Descriptor instead.
 func (*FreeDisksRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{155}
+	return file_control_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *FreeDisksRequest) GetRemove() []string {
@@ -9748,13 +9594,7 @@ const file_control_proto_rawDesc = "" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x14\n" +
 	"\x05clone\x18\x04 \x01(\tR\x05clone\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x05 \x01(\tR\trequestId\"{\n" +
-	"\x14RestoreBackupRequest\x12\x10\n" +
-	"\x03app\x18\x01 \x01(\tR\x03app\x12\x16\n" +
-	"\x06backup\x18\x02 \x01(\tR\x06backup\x12\x1a\n" +
-	"\bresource\x18\x03 \x01(\tR\bresource\x12\x1d\n" +
-	"\n" +
-	"request_id\x18\x04 \x01(\tR\trequestId\"\xa4\x01\n" +
+	"request_id\x18\x05 \x01(\tR\trequestId\"\xa4\x01\n" +
 	"\rVolumeRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x16\n" +
 	"\x06volume\x18\x02 \x01(\tR\x06volume\x12\x1e\n" +
@@ -9764,15 +9604,7 @@ const file_control_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\x04 \x01(\tR\trequestId\x12\x16\n" +
 	"\x06backup\x18\x05 \x01(\tR\x06backup\x12\x12\n" +
-	"\x04node\x18\x06 \x01(\tR\x04node\"\x9f\x01\n" +
-	"\x14RestoreVolumeRequest\x12\x10\n" +
-	"\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n" +
-	"\x04from\x18\x02 \x01(\tR\x04from\x12\x16\n" +
-	"\x06volume\x18\x03 \x01(\tR\x06volume\x12\x16\n" +
-	"\x06backup\x18\x04 \x01(\tR\x06backup\x12\x12\n" +
-	"\x04path\x18\x05 \x01(\tR\x04path\x12\x1d\n" +
-	"\n" +
-	"request_id\x18\x06 \x01(\tR\trequestId\"\x95\x01\n" +
+	"\x04node\x18\x06 \x01(\tR\x04node\"\x95\x01\n" +
 	"\x16UpgradeResourceRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x18\n" +
@@ -10411,7 +10243,7 @@ const file_control_proto_rawDesc = "" +
 	"\x10FreeDisksRequest\x12\x16\n" +
 	"\x06remove\x18\x01 \x03(\tR\x06remove\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x02 \x01(\tR\trequestId2\xecx\n" +
+	"request_id\x18\x02 \x01(\tR\trequestId2\xc9u\n" +
 	"\aControl\x12;\n" +
 	"\aGetRack\x12\x1a.slipway.v1.GetRackRequest\x1a\x14.slipway.v1.Document\x12=\n" +
 	"\fListTroubles\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12;\n" +
@@ -10430,8 +10262,7 @@ const file_control_proto_rawDesc = "" +
 	"\tListTeams\x12\x1c.slipway.v1.ListTeamsRequest\x1a\x15.slipway.v1.Documents\x12;\n" +
 	"\aPutTeam\x12\x1a.slipway.v1.PutTeamRequest\x1a\x14.slipway.v1.Document\x128\n" +
 	"\n" +
-	"RemoveTeam\x12\x17.slipway.v1.TeamRequest\x1a\x11.slipway.v1.Empty\x12=\n" +
-	"\bCloneApp\x12\x1b.slipway.v1.CloneAppRequest\x1a\x14.slipway.v1.Document\x12<\n" +
+	"RemoveTeam\x12\x17.slipway.v1.TeamRequest\x1a\x11.slipway.v1.Empty\x12<\n" +
 	"\tExpireApp\x12\x1c.slipway.v1.ExpireAppRequest\x1a\x11.slipway.v1.Empty\x12:\n" +
 	"\n" +
 	"GetNetwork\x12\x16.slipway.v1.AppRequest\x1a\x14.slipway.v1.Document\x12B\n" +
@@ -10460,14 +10291,11 @@ const file_control_proto_rawDesc = "" +
 	"\n" +
 	"MoveVolume\x12\x19.slipway.v1.VolumeRequest\x1a\x14.slipway.v1.Document\x12?\n" +
 	"\fBackUpVolume\x12\x19.slipway.v1.VolumeRequest\x1a\x14.slipway.v1.Document\x12B\n" +
-	"\x12DeleteVolumeBackup\x12\x19.slipway.v1.VolumeRequest\x1a\x11.slipway.v1.Empty\x12G\n" +
-	"\rRestoreVolume\x12 .slipway.v1.RestoreVolumeRequest\x1a\x14.slipway.v1.Document\x12@\n" +
+	"\x12DeleteVolumeBackup\x12\x19.slipway.v1.VolumeRequest\x1a\x11.slipway.v1.Empty\x12@\n" +
 	"\rForceFailover\x12\x19.slipway.v1.VolumeRequest\x1a\x14.slipway.v1.Document\x12?\n" +
 	"\x0eListAppBackups\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12?\n" +
 	"\tBackUpApp\x12\x1c.slipway.v1.AppBackupRequest\x1a\x14.slipway.v1.Document\x12B\n" +
-	"\x0fDeleteAppBackup\x12\x1c.slipway.v1.AppBackupRequest\x1a\x11.slipway.v1.Empty\x12A\n" +
-	"\n" +
-	"RestoreApp\x12\x1c.slipway.v1.AppBackupRequest\x1a\x15.slipway.v1.Documents\x12K\n" +
+	"\x0fDeleteAppBackup\x12\x1c.slipway.v1.AppBackupRequest\x1a\x11.slipway.v1.Empty\x12K\n" +
 	"\x0fUpgradeResource\x12\".slipway.v1.UpgradeResourceRequest\x1a\x14.slipway.v1.Document\x12I\n" +
 	"\x0eChangePassword\x12!.slipway.v1.ChangePasswordRequest\x1a\x14.slipway.v1.Document\x12>\n" +
 	"\vPruneVolume\x12\x19.slipway.v1.VolumeRequest\x1a\x14.slipway.v1.Document\x12E\n" +
@@ -10534,10 +10362,7 @@ const file_control_proto_rawDesc = "" +
 	"\tTryBackup\x12\x19.slipway.v1.ObjectRequest\x1a\x14.slipway.v1.Document\x12<\n" +
 	"\fDeleteBackup\x12\x19.slipway.v1.ObjectRequest\x1a\x11.slipway.v1.Empty\x12A\n" +
 	"\n" +
-	"ReadBackup\x12\x19.slipway.v1.ObjectRequest\x1a\x16.slipway.v1.BuildChunk0\x01\x12D\n" +
-	"\rRestoreBackup\x12 .slipway.v1.RestoreBackupRequest\x1a\x11.slipway.v1.Empty\x12H\n" +
-	"\x0ePrepareRestore\x12 .slipway.v1.RestoreBackupRequest\x1a\x14.slipway.v1.Document\x12F\n" +
-	"\fStartRestore\x12 .slipway.v1.RestoreBackupRequest\x1a\x14.slipway.v1.Document\x12=\n" +
+	"ReadBackup\x12\x19.slipway.v1.ObjectRequest\x1a\x16.slipway.v1.BuildChunk0\x01\x12=\n" +
 	"\n" +
 	"GetArchive\x12\x19.slipway.v1.ObjectRequest\x1a\x14.slipway.v1.Document\x12C\n" +
 	"\x10CreateBaseBackup\x12\x19.slipway.v1.ObjectRequest\x1a\x14.slipway.v1.Document\x12;\n" +
@@ -10684,7 +10509,7 @@ func file_control_proto_rawDescGZIP() []byte {
 	return file_control_proto_rawDescData
 }
 
-var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 166)
+var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 164)
 var file_control_proto_goTypes = []any{
 	(*Empty)(nil),                             // 0: slipway.v1.Empty
 	(*Document)(nil),                          // 1: slipway.v1.Document
@@ -10712,632 +10537,618 @@ var file_control_proto_goTypes = []any{
 	(*ObjectRequest)(nil),                     // 23: slipway.v1.ObjectRequest
 	(*PointRequest)(nil),                      // 24: slipway.v1.PointRequest
 	(*AppBackupRequest)(nil),                  // 25: slipway.v1.AppBackupRequest
-	(*RestoreBackupRequest)(nil),              // 26: slipway.v1.RestoreBackupRequest
-	(*VolumeRequest)(nil),                     // 27: slipway.v1.VolumeRequest
-	(*RestoreVolumeRequest)(nil),              // 28: slipway.v1.RestoreVolumeRequest
-	(*UpgradeResourceRequest)(nil),            // 29: slipway.v1.UpgradeResourceRequest
-	(*ChangePasswordRequest)(nil),             // 30: slipway.v1.ChangePasswordRequest
-	(*KeepReleaseRequest)(nil),                // 31: slipway.v1.KeepReleaseRequest
-	(*UploadReleaseFileRequest)(nil),          // 32: slipway.v1.UploadReleaseFileRequest
-	(*ReleaseFileRequest)(nil),                // 33: slipway.v1.ReleaseFileRequest
-	(*GetBackupStoreRequest)(nil),             // 34: slipway.v1.GetBackupStoreRequest
-	(*PutBackupStoreRequest)(nil),             // 35: slipway.v1.PutBackupStoreRequest
-	(*RemoveBackupStoreRequest)(nil),          // 36: slipway.v1.RemoveBackupStoreRequest
-	(*SetRecoveryKeyRequest)(nil),             // 37: slipway.v1.SetRecoveryKeyRequest
-	(*GetAWSRequest)(nil),                     // 38: slipway.v1.GetAWSRequest
-	(*PutAWSRequest)(nil),                     // 39: slipway.v1.PutAWSRequest
-	(*RemoveAWSRequest)(nil),                  // 40: slipway.v1.RemoveAWSRequest
-	(*ServiceRequest)(nil),                    // 41: slipway.v1.ServiceRequest
-	(*RunJobRequest)(nil),                     // 42: slipway.v1.RunJobRequest
-	(*GetJobRequest)(nil),                     // 43: slipway.v1.GetJobRequest
-	(*QueueRequest)(nil),                      // 44: slipway.v1.QueueRequest
-	(*SetTimerRequest)(nil),                   // 45: slipway.v1.SetTimerRequest
-	(*LockAppRequest)(nil),                    // 46: slipway.v1.LockAppRequest
-	(*CloneAppRequest)(nil),                   // 47: slipway.v1.CloneAppRequest
-	(*BeginRestoreRequest)(nil),               // 48: slipway.v1.BeginRestoreRequest
-	(*OperationRequest)(nil),                  // 49: slipway.v1.OperationRequest
-	(*CloseNetworkRequest)(nil),               // 50: slipway.v1.CloseNetworkRequest
-	(*ExpireAppRequest)(nil),                  // 51: slipway.v1.ExpireAppRequest
-	(*PauseAppRequest)(nil),                   // 52: slipway.v1.PauseAppRequest
-	(*DeployRequest)(nil),                     // 53: slipway.v1.DeployRequest
-	(*WaitForDeployRequest)(nil),              // 54: slipway.v1.WaitForDeployRequest
-	(*HasSourceRequest)(nil),                  // 55: slipway.v1.HasSourceRequest
-	(*HasSourceReply)(nil),                    // 56: slipway.v1.HasSourceReply
-	(*SourcePiece)(nil),                       // 57: slipway.v1.SourcePiece
-	(*UploadSourceRequest)(nil),               // 58: slipway.v1.UploadSourceRequest
-	(*UploadSourceReply)(nil),                 // 59: slipway.v1.UploadSourceReply
-	(*CreateBuildRequest)(nil),                // 60: slipway.v1.CreateBuildRequest
-	(*ChangeManifestRequest)(nil),             // 61: slipway.v1.ChangeManifestRequest
-	(*TemplateRequest)(nil),                   // 62: slipway.v1.TemplateRequest
-	(*CatalogueRequest)(nil),                  // 63: slipway.v1.CatalogueRequest
-	(*RenameAppRequest)(nil),                  // 64: slipway.v1.RenameAppRequest
-	(*SharedVariableRequest)(nil),             // 65: slipway.v1.SharedVariableRequest
-	(*RackDomainRequest)(nil),                 // 66: slipway.v1.RackDomainRequest
-	(*ListRepositoriesRequest)(nil),           // 67: slipway.v1.ListRepositoriesRequest
-	(*BuildChunk)(nil),                        // 68: slipway.v1.BuildChunk
-	(*ImportBuildRequest)(nil),                // 69: slipway.v1.ImportBuildRequest
-	(*WatchBuildRequest)(nil),                 // 70: slipway.v1.WatchBuildRequest
-	(*DiffReleasesRequest)(nil),               // 71: slipway.v1.DiffReleasesRequest
-	(*EnvReply)(nil),                          // 72: slipway.v1.EnvReply
-	(*SetEnvRequest)(nil),                     // 73: slipway.v1.SetEnvRequest
-	(*SetPipelineRequest)(nil),                // 74: slipway.v1.SetPipelineRequest
-	(*FreezeAppRequest)(nil),                  // 75: slipway.v1.FreezeAppRequest
-	(*ProposeRequest)(nil),                    // 76: slipway.v1.ProposeRequest
-	(*GetProposalRequest)(nil),                // 77: slipway.v1.GetProposalRequest
-	(*ScaleRequest)(nil),                      // 78: slipway.v1.ScaleRequest
-	(*WhyNotRequest)(nil),                     // 79: slipway.v1.WhyNotRequest
-	(*WhatIfRequest)(nil),                     // 80: slipway.v1.WhatIfRequest
-	(*NewNodes)(nil),                          // 81: slipway.v1.NewNodes
-	(*NewScale)(nil),                          // 82: slipway.v1.NewScale
-	(*CapacityRequest)(nil),                   // 83: slipway.v1.CapacityRequest
-	(*ListRisksRequest)(nil),                  // 84: slipway.v1.ListRisksRequest
-	(*NodeRequest)(nil),                       // 85: slipway.v1.NodeRequest
-	(*UpdateNodeRequest)(nil),                 // 86: slipway.v1.UpdateNodeRequest
-	(*SpreadCopiesRequest)(nil),               // 87: slipway.v1.SpreadCopiesRequest
-	(*ListServersRequest)(nil),                // 88: slipway.v1.ListServersRequest
-	(*SetEncryptionRequest)(nil),              // 89: slipway.v1.SetEncryptionRequest
-	(*PlanUpgradeRequest)(nil),                // 90: slipway.v1.PlanUpgradeRequest
-	(*FinishUpgradeRequest)(nil),              // 91: slipway.v1.FinishUpgradeRequest
-	(*ServerRequest)(nil),                     // 92: slipway.v1.ServerRequest
-	(*ListAuthoritiesRequest)(nil),            // 93: slipway.v1.ListAuthoritiesRequest
-	(*RotateAuthorityRequest)(nil),            // 94: slipway.v1.RotateAuthorityRequest
-	(*BackupRequest)(nil),                     // 95: slipway.v1.BackupRequest
-	(*BackupChunk)(nil),                       // 96: slipway.v1.BackupChunk
-	(*ListImagesRequest)(nil),                 // 97: slipway.v1.ListImagesRequest
-	(*PushImageRequest)(nil),                  // 98: slipway.v1.PushImageRequest
-	(*ListCertificatesRequest)(nil),           // 99: slipway.v1.ListCertificatesRequest
-	(*PutCertificateRequest)(nil),             // 100: slipway.v1.PutCertificateRequest
-	(*CertificateRequest)(nil),                // 101: slipway.v1.CertificateRequest
-	(*UseCertificateRequest)(nil),             // 102: slipway.v1.UseCertificateRequest
-	(*GetCertificateAuthorityRequest)(nil),    // 103: slipway.v1.GetCertificateAuthorityRequest
-	(*PutCertificateAuthorityRequest)(nil),    // 104: slipway.v1.PutCertificateAuthorityRequest
-	(*RemoveCertificateAuthorityRequest)(nil), // 105: slipway.v1.RemoveCertificateAuthorityRequest
-	(*ListDNSProvidersRequest)(nil),           // 106: slipway.v1.ListDNSProvidersRequest
-	(*PutDNSProviderRequest)(nil),             // 107: slipway.v1.PutDNSProviderRequest
-	(*RemoveDNSProviderRequest)(nil),          // 108: slipway.v1.RemoveDNSProviderRequest
-	(*GetEdgeRequest)(nil),                    // 109: slipway.v1.GetEdgeRequest
-	(*PutAddressRequest)(nil),                 // 110: slipway.v1.PutAddressRequest
-	(*RemoveAddressRequest)(nil),              // 111: slipway.v1.RemoveAddressRequest
-	(*ListDrainsRequest)(nil),                 // 112: slipway.v1.ListDrainsRequest
-	(*PutDrainRequest)(nil),                   // 113: slipway.v1.PutDrainRequest
-	(*DrainRequest)(nil),                      // 114: slipway.v1.DrainRequest
-	(*PutChannelRequest)(nil),                 // 115: slipway.v1.PutChannelRequest
-	(*ChannelRequest)(nil),                    // 116: slipway.v1.ChannelRequest
-	(*SilenceRequest)(nil),                    // 117: slipway.v1.SilenceRequest
-	(*PublishConsoleRequest)(nil),             // 118: slipway.v1.PublishConsoleRequest
-	(*ListRegistriesRequest)(nil),             // 119: slipway.v1.ListRegistriesRequest
-	(*PutRegistryRequest)(nil),                // 120: slipway.v1.PutRegistryRequest
-	(*RemoveRegistryRequest)(nil),             // 121: slipway.v1.RemoveRegistryRequest
-	(*ListTokensRequest)(nil),                 // 122: slipway.v1.ListTokensRequest
-	(*CreateTokenRequest)(nil),                // 123: slipway.v1.CreateTokenRequest
-	(*CreateTokenReply)(nil),                  // 124: slipway.v1.CreateTokenReply
-	(*TokenRequest)(nil),                      // 125: slipway.v1.TokenRequest
-	(*RotateJoinTokenRequest)(nil),            // 126: slipway.v1.RotateJoinTokenRequest
-	(*GetLoginsRequest)(nil),                  // 127: slipway.v1.GetLoginsRequest
-	(*PutLoginProviderRequest)(nil),           // 128: slipway.v1.PutLoginProviderRequest
-	(*RemoveLoginProviderRequest)(nil),        // 129: slipway.v1.RemoveLoginProviderRequest
-	(*PutLoginRuleRequest)(nil),               // 130: slipway.v1.PutLoginRuleRequest
-	(*LoginNameRequest)(nil),                  // 131: slipway.v1.LoginNameRequest
-	(*GetLoginProviderRequest)(nil),           // 132: slipway.v1.GetLoginProviderRequest
-	(*BeginLoginRequest)(nil),                 // 133: slipway.v1.BeginLoginRequest
-	(*BeginLoginReply)(nil),                   // 134: slipway.v1.BeginLoginReply
-	(*FinishLoginRequest)(nil),                // 135: slipway.v1.FinishLoginRequest
-	(*LoginReply)(nil),                        // 136: slipway.v1.LoginReply
-	(*BeginDeviceLoginRequest)(nil),           // 137: slipway.v1.BeginDeviceLoginRequest
-	(*DeviceLoginRequest)(nil),                // 138: slipway.v1.DeviceLoginRequest
-	(*LogInJobRequest)(nil),                   // 139: slipway.v1.LogInJobRequest
-	(*GetCallerRequest)(nil),                  // 140: slipway.v1.GetCallerRequest
-	(*OpenConsoleRequest)(nil),                // 141: slipway.v1.OpenConsoleRequest
-	(*SignInRequest)(nil),                     // 142: slipway.v1.SignInRequest
-	(*SignOutRequest)(nil),                    // 143: slipway.v1.SignOutRequest
-	(*PassReply)(nil),                         // 144: slipway.v1.PassReply
-	(*ListPoolsRequest)(nil),                  // 145: slipway.v1.ListPoolsRequest
-	(*PutPoolRequest)(nil),                    // 146: slipway.v1.PutPoolRequest
-	(*ListProcessesRequest)(nil),              // 147: slipway.v1.ListProcessesRequest
-	(*RunRequest)(nil),                        // 148: slipway.v1.RunRequest
-	(*Frame)(nil),                             // 149: slipway.v1.Frame
-	(*Open)(nil),                              // 150: slipway.v1.Open
-	(*Resize)(nil),                            // 151: slipway.v1.Resize
-	(*Exit)(nil),                              // 152: slipway.v1.Exit
-	(*Failure)(nil),                           // 153: slipway.v1.Failure
-	(*DisksRequest)(nil),                      // 154: slipway.v1.DisksRequest
-	(*FreeDisksRequest)(nil),                  // 155: slipway.v1.FreeDisksRequest
-	nil,                                       // 156: slipway.v1.ApplyRackRequest.SecretsEntry
-	nil,                                       // 157: slipway.v1.SetPreviewsRequest.SetEntry
-	nil,                                       // 158: slipway.v1.CloneAppRequest.EnvEntry
-	nil,                                       // 159: slipway.v1.EnvReply.EnvEntry
-	nil,                                       // 160: slipway.v1.SetEnvRequest.SetEntry
-	nil,                                       // 161: slipway.v1.WhatIfRequest.SetEntry
-	nil,                                       // 162: slipway.v1.NewScale.CountsEntry
-	nil,                                       // 163: slipway.v1.UpdateNodeRequest.LabelsEntry
-	nil,                                       // 164: slipway.v1.PutDNSProviderRequest.VariablesEntry
-	nil,                                       // 165: slipway.v1.RunRequest.EnvEntry
+	(*VolumeRequest)(nil),                     // 26: slipway.v1.VolumeRequest
+	(*UpgradeResourceRequest)(nil),            // 27: slipway.v1.UpgradeResourceRequest
+	(*ChangePasswordRequest)(nil),             // 28: slipway.v1.ChangePasswordRequest
+	(*KeepReleaseRequest)(nil),                // 29: slipway.v1.KeepReleaseRequest
+	(*UploadReleaseFileRequest)(nil),          // 30: slipway.v1.UploadReleaseFileRequest
+	(*ReleaseFileRequest)(nil),                // 31: slipway.v1.ReleaseFileRequest
+	(*GetBackupStoreRequest)(nil),             // 32: slipway.v1.GetBackupStoreRequest
+	(*PutBackupStoreRequest)(nil),             // 33: slipway.v1.PutBackupStoreRequest
+	(*RemoveBackupStoreRequest)(nil),          // 34: slipway.v1.RemoveBackupStoreRequest
+	(*SetRecoveryKeyRequest)(nil),             // 35: slipway.v1.SetRecoveryKeyRequest
+	(*GetAWSRequest)(nil),                     // 36: slipway.v1.GetAWSRequest
+	(*PutAWSRequest)(nil),                     // 37: slipway.v1.PutAWSRequest
+	(*RemoveAWSRequest)(nil),                  // 38: slipway.v1.RemoveAWSRequest
+	(*ServiceRequest)(nil),                    // 39: slipway.v1.ServiceRequest
+	(*RunJobRequest)(nil),                     // 40: slipway.v1.RunJobRequest
+	(*GetJobRequest)(nil),                     // 41: slipway.v1.GetJobRequest
+	(*QueueRequest)(nil),                      // 42: slipway.v1.QueueRequest
+	(*SetTimerRequest)(nil),                   // 43: slipway.v1.SetTimerRequest
+	(*LockAppRequest)(nil),                    // 44: slipway.v1.LockAppRequest
+	(*CloneAppRequest)(nil),                   // 45: slipway.v1.CloneAppRequest
+	(*BeginRestoreRequest)(nil),               // 46: slipway.v1.BeginRestoreRequest
+	(*OperationRequest)(nil),                  // 47: slipway.v1.OperationRequest
+	(*CloseNetworkRequest)(nil),               // 48: slipway.v1.CloseNetworkRequest
+	(*ExpireAppRequest)(nil),                  // 49: slipway.v1.ExpireAppRequest
+	(*PauseAppRequest)(nil),                   // 50: slipway.v1.PauseAppRequest
+	(*DeployRequest)(nil),                     // 51: slipway.v1.DeployRequest
+	(*WaitForDeployRequest)(nil),              // 52: slipway.v1.WaitForDeployRequest
+	(*HasSourceRequest)(nil),                  // 53: slipway.v1.HasSourceRequest
+	(*HasSourceReply)(nil),                    // 54: slipway.v1.HasSourceReply
+	(*SourcePiece)(nil),                       // 55: slipway.v1.SourcePiece
+	(*UploadSourceRequest)(nil),               // 56: slipway.v1.UploadSourceRequest
+	(*UploadSourceReply)(nil),                 // 57: slipway.v1.UploadSourceReply
+	(*CreateBuildRequest)(nil),                // 58: slipway.v1.CreateBuildRequest
+	(*ChangeManifestRequest)(nil),             // 59: slipway.v1.ChangeManifestRequest
+	(*TemplateRequest)(nil),                   // 60: slipway.v1.TemplateRequest
+	(*CatalogueRequest)(nil),                  // 61: slipway.v1.CatalogueRequest
+	(*RenameAppRequest)(nil),                  // 62: slipway.v1.RenameAppRequest
+	(*SharedVariableRequest)(nil),             // 63: slipway.v1.SharedVariableRequest
+	(*RackDomainRequest)(nil),                 // 64: slipway.v1.RackDomainRequest
+	(*ListRepositoriesRequest)(nil),           // 65: slipway.v1.ListRepositoriesRequest
+	(*BuildChunk)(nil),                        // 66: slipway.v1.BuildChunk
+	(*ImportBuildRequest)(nil),                // 67: slipway.v1.ImportBuildRequest
+	(*WatchBuildRequest)(nil),                 // 68: slipway.v1.WatchBuildRequest
+	(*DiffReleasesRequest)(nil),               // 69: slipway.v1.DiffReleasesRequest
+	(*EnvReply)(nil),                          // 70: slipway.v1.EnvReply
+	(*SetEnvRequest)(nil),                     // 71: slipway.v1.SetEnvRequest
+	(*SetPipelineRequest)(nil),                // 72: slipway.v1.SetPipelineRequest
+	(*FreezeAppRequest)(nil),                  // 73: slipway.v1.FreezeAppRequest
+	(*ProposeRequest)(nil),                    // 74: slipway.v1.ProposeRequest
+	(*GetProposalRequest)(nil),                // 75: slipway.v1.GetProposalRequest
+	(*ScaleRequest)(nil),                      // 76: slipway.v1.ScaleRequest
+	(*WhyNotRequest)(nil),                     // 77: slipway.v1.WhyNotRequest
+	(*WhatIfRequest)(nil),                     // 78: slipway.v1.WhatIfRequest
+	(*NewNodes)(nil),                          // 79: slipway.v1.NewNodes
+	(*NewScale)(nil),                          // 80: slipway.v1.NewScale
+	(*CapacityRequest)(nil),                   // 81: slipway.v1.CapacityRequest
+	(*ListRisksRequest)(nil),                  // 82: slipway.v1.ListRisksRequest
+	(*NodeRequest)(nil),                       // 83: slipway.v1.NodeRequest
+	(*UpdateNodeRequest)(nil),                 // 84: slipway.v1.UpdateNodeRequest
+	(*SpreadCopiesRequest)(nil),               // 85: slipway.v1.SpreadCopiesRequest
+	(*ListServersRequest)(nil),                // 86: slipway.v1.ListServersRequest
+	(*SetEncryptionRequest)(nil),              // 87: slipway.v1.SetEncryptionRequest
+	(*PlanUpgradeRequest)(nil),                // 88: slipway.v1.PlanUpgradeRequest
+	(*FinishUpgradeRequest)(nil),              // 89: slipway.v1.FinishUpgradeRequest
+	(*ServerRequest)(nil),                     // 90: slipway.v1.ServerRequest
+	(*ListAuthoritiesRequest)(nil),            // 91: slipway.v1.ListAuthoritiesRequest
+	(*RotateAuthorityRequest)(nil),            // 92: slipway.v1.RotateAuthorityRequest
+	(*BackupRequest)(nil),                     // 93: slipway.v1.BackupRequest
+	(*BackupChunk)(nil),                       // 94: slipway.v1.BackupChunk
+	(*ListImagesRequest)(nil),                 // 95: slipway.v1.ListImagesRequest
+	(*PushImageRequest)(nil),                  // 96: slipway.v1.PushImageRequest
+	(*ListCertificatesRequest)(nil),           // 97: slipway.v1.ListCertificatesRequest
+	(*PutCertificateRequest)(nil),             // 98: slipway.v1.PutCertificateRequest
+	(*CertificateRequest)(nil),                // 99: slipway.v1.CertificateRequest
+	(*UseCertificateRequest)(nil),             // 100: slipway.v1.UseCertificateRequest
+	(*GetCertificateAuthorityRequest)(nil),    // 101: slipway.v1.GetCertificateAuthorityRequest
+	(*PutCertificateAuthorityRequest)(nil),    // 102: slipway.v1.PutCertificateAuthorityRequest
+	(*RemoveCertificateAuthorityRequest)(nil), // 103: slipway.v1.RemoveCertificateAuthorityRequest
+	(*ListDNSProvidersRequest)(nil),           // 104: slipway.v1.ListDNSProvidersRequest
+	(*PutDNSProviderRequest)(nil),             // 105: slipway.v1.PutDNSProviderRequest
+	(*RemoveDNSProviderRequest)(nil),          // 106: slipway.v1.RemoveDNSProviderRequest
+	(*GetEdgeRequest)(nil),                    // 107: slipway.v1.GetEdgeRequest
+	(*PutAddressRequest)(nil),                 // 108: slipway.v1.PutAddressRequest
+	(*RemoveAddressRequest)(nil),              // 109: slipway.v1.RemoveAddressRequest
+	(*ListDrainsRequest)(nil),                 // 110: slipway.v1.ListDrainsRequest
+	(*PutDrainRequest)(nil),                   // 111: slipway.v1.PutDrainRequest
+	(*DrainRequest)(nil),                      // 112: slipway.v1.DrainRequest
+	(*PutChannelRequest)(nil),                 // 113: slipway.v1.PutChannelRequest
+	(*ChannelRequest)(nil),                    // 114: slipway.v1.ChannelRequest
+	(*SilenceRequest)(nil),                    // 115: slipway.v1.SilenceRequest
+	(*PublishConsoleRequest)(nil),             // 116: slipway.v1.PublishConsoleRequest
+	(*ListRegistriesRequest)(nil),             // 117: slipway.v1.ListRegistriesRequest
+	(*PutRegistryRequest)(nil),                // 118: slipway.v1.PutRegistryRequest
+	(*RemoveRegistryRequest)(nil),             // 119: slipway.v1.RemoveRegistryRequest
+	(*ListTokensRequest)(nil),                 // 120: slipway.v1.ListTokensRequest
+	(*CreateTokenRequest)(nil),                // 121: slipway.v1.CreateTokenRequest
+	(*CreateTokenReply)(nil),                  // 122: slipway.v1.CreateTokenReply
+	(*TokenRequest)(nil),                      // 123: slipway.v1.TokenRequest
+	(*RotateJoinTokenRequest)(nil),            // 124: slipway.v1.RotateJoinTokenRequest
+	(*GetLoginsRequest)(nil),                  // 125: slipway.v1.GetLoginsRequest
+	(*PutLoginProviderRequest)(nil),           // 126: slipway.v1.PutLoginProviderRequest
+	(*RemoveLoginProviderRequest)(nil),        // 127: slipway.v1.RemoveLoginProviderRequest
+	(*PutLoginRuleRequest)(nil),               // 128: slipway.v1.PutLoginRuleRequest
+	(*LoginNameRequest)(nil),                  // 129: slipway.v1.LoginNameRequest
+	(*GetLoginProviderRequest)(nil),           // 130: slipway.v1.GetLoginProviderRequest
+	(*BeginLoginRequest)(nil),                 // 131: slipway.v1.BeginLoginRequest
+	(*BeginLoginReply)(nil),                   // 132: slipway.v1.BeginLoginReply
+	(*FinishLoginRequest)(nil),                // 133: slipway.v1.FinishLoginRequest
+	(*LoginReply)(nil),                        // 134: slipway.v1.LoginReply
+	(*BeginDeviceLoginRequest)(nil),           // 135: slipway.v1.BeginDeviceLoginRequest
+	(*DeviceLoginRequest)(nil),                // 136: slipway.v1.DeviceLoginRequest
+	(*LogInJobRequest)(nil),                   // 137: slipway.v1.LogInJobRequest
+	(*GetCallerRequest)(nil),                  // 138: slipway.v1.GetCallerRequest
+	(*OpenConsoleRequest)(nil),                // 139: slipway.v1.OpenConsoleRequest
+	(*SignInRequest)(nil),                     // 140: slipway.v1.SignInRequest
+	(*SignOutRequest)(nil),                    // 141: slipway.v1.SignOutRequest
+	(*PassReply)(nil),                         // 142: slipway.v1.PassReply
+	(*ListPoolsRequest)(nil),                  // 143: slipway.v1.ListPoolsRequest
+	(*PutPoolRequest)(nil),                    // 144: slipway.v1.PutPoolRequest
+	(*ListProcessesRequest)(nil),              // 145: slipway.v1.ListProcessesRequest
+	(*RunRequest)(nil),                        // 146: slipway.v1.RunRequest
+	(*Frame)(nil),                             // 147: slipway.v1.Frame
+	(*Open)(nil),                              // 148: slipway.v1.Open
+	(*Resize)(nil),                            // 149: slipway.v1.Resize
+	(*Exit)(nil),                              // 150: slipway.v1.Exit
+	(*Failure)(nil),                           // 151: slipway.v1.Failure
+	(*DisksRequest)(nil),                      // 152: slipway.v1.DisksRequest
+	(*FreeDisksRequest)(nil),                  // 153: slipway.v1.FreeDisksRequest
+	nil,                                       // 154: slipway.v1.ApplyRackRequest.SecretsEntry
+	nil,                                       // 155: slipway.v1.SetPreviewsRequest.SetEntry
+	nil,                                       // 156: slipway.v1.CloneAppRequest.EnvEntry
+	nil,                                       // 157: slipway.v1.EnvReply.EnvEntry
+	nil,                                       // 158: slipway.v1.SetEnvRequest.SetEntry
+	nil,                                       // 159: slipway.v1.WhatIfRequest.SetEntry
+	nil,                                       // 160: slipway.v1.NewScale.CountsEntry
+	nil,                                       // 161: slipway.v1.UpdateNodeRequest.LabelsEntry
+	nil,                                       // 162: slipway.v1.PutDNSProviderRequest.VariablesEntry
+	nil,                                       // 163: slipway.v1.RunRequest.EnvEntry
 }
 var file_control_proto_depIdxs = []int32{
-	156, // 0: slipway.v1.ApplyRackRequest.secrets:type_name -> slipway.v1.ApplyRackRequest.SecretsEntry
-	157, // 1: slipway.v1.SetPreviewsRequest.set:type_name -> slipway.v1.SetPreviewsRequest.SetEntry
-	158, // 2: slipway.v1.CloneAppRequest.env:type_name -> slipway.v1.CloneAppRequest.EnvEntry
-	57,  // 3: slipway.v1.HasSourceReply.pieces:type_name -> slipway.v1.SourcePiece
-	159, // 4: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
-	160, // 5: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
-	81,  // 6: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
-	82,  // 7: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
-	161, // 8: slipway.v1.WhatIfRequest.set:type_name -> slipway.v1.WhatIfRequest.SetEntry
-	162, // 9: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
-	163, // 10: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
-	164, // 11: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
-	133, // 12: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
-	165, // 13: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
-	150, // 14: slipway.v1.Frame.open:type_name -> slipway.v1.Open
-	151, // 15: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
-	152, // 16: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
-	153, // 17: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
+	154, // 0: slipway.v1.ApplyRackRequest.secrets:type_name -> slipway.v1.ApplyRackRequest.SecretsEntry
+	155, // 1: slipway.v1.SetPreviewsRequest.set:type_name -> slipway.v1.SetPreviewsRequest.SetEntry
+	156, // 2: slipway.v1.CloneAppRequest.env:type_name -> slipway.v1.CloneAppRequest.EnvEntry
+	55,  // 3: slipway.v1.HasSourceReply.pieces:type_name -> slipway.v1.SourcePiece
+	157, // 4: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
+	158, // 5: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
+	79,  // 6: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
+	80,  // 7: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
+	159, // 8: slipway.v1.WhatIfRequest.set:type_name -> slipway.v1.WhatIfRequest.SetEntry
+	160, // 9: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
+	161, // 10: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
+	162, // 11: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
+	131, // 12: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
+	163, // 13: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
+	148, // 14: slipway.v1.Frame.open:type_name -> slipway.v1.Open
+	149, // 15: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
+	150, // 16: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
+	151, // 17: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
 	3,   // 18: slipway.v1.Control.GetRack:input_type -> slipway.v1.GetRackRequest
 	8,   // 19: slipway.v1.Control.ListTroubles:input_type -> slipway.v1.AppRequest
 	6,   // 20: slipway.v1.Control.Events:input_type -> slipway.v1.EventsRequest
-	154, // 21: slipway.v1.Control.GetDisks:input_type -> slipway.v1.DisksRequest
-	155, // 22: slipway.v1.Control.FreeDisks:input_type -> slipway.v1.FreeDisksRequest
+	152, // 21: slipway.v1.Control.GetDisks:input_type -> slipway.v1.DisksRequest
+	153, // 22: slipway.v1.Control.FreeDisks:input_type -> slipway.v1.FreeDisksRequest
 	3,   // 23: slipway.v1.Control.ExportRack:input_type -> slipway.v1.GetRackRequest
 	4,   // 24: slipway.v1.Control.ApplyRack:input_type -> slipway.v1.ApplyRackRequest
 	7,   // 25: slipway.v1.Control.ListApps:input_type -> slipway.v1.ListAppsRequest
 	8,   // 26: slipway.v1.Control.GetApp:input_type -> slipway.v1.AppRequest
 	8,   // 27: slipway.v1.Control.CreateApp:input_type -> slipway.v1.AppRequest
 	8,   // 28: slipway.v1.Control.DeleteApp:input_type -> slipway.v1.AppRequest
-	46,  // 29: slipway.v1.Control.LockApp:input_type -> slipway.v1.LockAppRequest
+	44,  // 29: slipway.v1.Control.LockApp:input_type -> slipway.v1.LockAppRequest
 	8,   // 30: slipway.v1.Control.MoveApp:input_type -> slipway.v1.AppRequest
 	9,   // 31: slipway.v1.Control.ListTeams:input_type -> slipway.v1.ListTeamsRequest
 	10,  // 32: slipway.v1.Control.PutTeam:input_type -> slipway.v1.PutTeamRequest
 	11,  // 33: slipway.v1.Control.RemoveTeam:input_type -> slipway.v1.TeamRequest
-	47,  // 34: slipway.v1.Control.CloneApp:input_type -> slipway.v1.CloneAppRequest
-	51,  // 35: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
-	8,   // 36: slipway.v1.Control.GetNetwork:input_type -> slipway.v1.AppRequest
-	50,  // 37: slipway.v1.Control.CloseNetwork:input_type -> slipway.v1.CloseNetworkRequest
-	8,   // 38: slipway.v1.Control.StopApp:input_type -> slipway.v1.AppRequest
-	8,   // 39: slipway.v1.Control.StartApp:input_type -> slipway.v1.AppRequest
-	64,  // 40: slipway.v1.Control.RenameApp:input_type -> slipway.v1.RenameAppRequest
-	8,   // 41: slipway.v1.Control.GetManifest:input_type -> slipway.v1.AppRequest
-	61,  // 42: slipway.v1.Control.ChangeManifest:input_type -> slipway.v1.ChangeManifestRequest
-	62,  // 43: slipway.v1.Control.ListTemplates:input_type -> slipway.v1.TemplateRequest
-	62,  // 44: slipway.v1.Control.GetTemplate:input_type -> slipway.v1.TemplateRequest
-	3,   // 45: slipway.v1.Control.ListCatalogues:input_type -> slipway.v1.GetRackRequest
-	63,  // 46: slipway.v1.Control.PutCatalogue:input_type -> slipway.v1.CatalogueRequest
-	65,  // 47: slipway.v1.Control.ListSharedVariables:input_type -> slipway.v1.SharedVariableRequest
-	65,  // 48: slipway.v1.Control.PutSharedVariable:input_type -> slipway.v1.SharedVariableRequest
-	65,  // 49: slipway.v1.Control.RemoveSharedVariable:input_type -> slipway.v1.SharedVariableRequest
-	66,  // 50: slipway.v1.Control.SetRackDomain:input_type -> slipway.v1.RackDomainRequest
-	52,  // 51: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
-	41,  // 52: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
-	8,   // 53: slipway.v1.Control.CancelDeployment:input_type -> slipway.v1.AppRequest
-	8,   // 54: slipway.v1.Control.ContinueDeployment:input_type -> slipway.v1.AppRequest
-	8,   // 55: slipway.v1.Control.ListVolumes:input_type -> slipway.v1.AppRequest
-	8,   // 56: slipway.v1.Control.ListVolumeRecords:input_type -> slipway.v1.AppRequest
-	27,  // 57: slipway.v1.Control.GiveUpVolume:input_type -> slipway.v1.VolumeRequest
-	27,  // 58: slipway.v1.Control.RevertVolume:input_type -> slipway.v1.VolumeRequest
-	27,  // 59: slipway.v1.Control.MoveVolume:input_type -> slipway.v1.VolumeRequest
-	27,  // 60: slipway.v1.Control.BackUpVolume:input_type -> slipway.v1.VolumeRequest
-	27,  // 61: slipway.v1.Control.DeleteVolumeBackup:input_type -> slipway.v1.VolumeRequest
-	28,  // 62: slipway.v1.Control.RestoreVolume:input_type -> slipway.v1.RestoreVolumeRequest
-	27,  // 63: slipway.v1.Control.ForceFailover:input_type -> slipway.v1.VolumeRequest
-	8,   // 64: slipway.v1.Control.ListAppBackups:input_type -> slipway.v1.AppRequest
-	25,  // 65: slipway.v1.Control.BackUpApp:input_type -> slipway.v1.AppBackupRequest
-	25,  // 66: slipway.v1.Control.DeleteAppBackup:input_type -> slipway.v1.AppBackupRequest
-	25,  // 67: slipway.v1.Control.RestoreApp:input_type -> slipway.v1.AppBackupRequest
-	29,  // 68: slipway.v1.Control.UpgradeResource:input_type -> slipway.v1.UpgradeResourceRequest
-	30,  // 69: slipway.v1.Control.ChangePassword:input_type -> slipway.v1.ChangePasswordRequest
-	27,  // 70: slipway.v1.Control.PruneVolume:input_type -> slipway.v1.VolumeRequest
-	48,  // 71: slipway.v1.Control.BeginRestore:input_type -> slipway.v1.BeginRestoreRequest
-	47,  // 72: slipway.v1.Control.BeginClone:input_type -> slipway.v1.CloneAppRequest
-	49,  // 73: slipway.v1.Control.ListOperations:input_type -> slipway.v1.OperationRequest
-	49,  // 74: slipway.v1.Control.GetOperation:input_type -> slipway.v1.OperationRequest
-	49,  // 75: slipway.v1.Control.CancelOperation:input_type -> slipway.v1.OperationRequest
-	7,   // 76: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
-	8,   // 77: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
-	8,   // 78: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
-	8,   // 79: slipway.v1.Control.CheckDomains:input_type -> slipway.v1.AppRequest
-	21,  // 80: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
-	20,  // 81: slipway.v1.Control.AddDomains:input_type -> slipway.v1.DomainsRequest
-	20,  // 82: slipway.v1.Control.RemoveDomains:input_type -> slipway.v1.DomainsRequest
-	20,  // 83: slipway.v1.Control.FindDomains:input_type -> slipway.v1.DomainsRequest
-	8,   // 84: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
-	12,  // 85: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
-	55,  // 86: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
-	58,  // 87: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
-	60,  // 88: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
-	8,   // 89: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
-	23,  // 90: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
-	23,  // 91: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
-	69,  // 92: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
-	70,  // 93: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
-	8,   // 94: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
-	23,  // 95: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
-	71,  // 96: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
-	23,  // 97: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
-	73,  // 98: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
-	23,  // 99: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
-	23,  // 100: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
-	23,  // 101: slipway.v1.Control.PromoteResources:input_type -> slipway.v1.ObjectRequest
-	23,  // 102: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
-	8,   // 103: slipway.v1.Control.ListPipelines:input_type -> slipway.v1.AppRequest
-	74,  // 104: slipway.v1.Control.SetPipeline:input_type -> slipway.v1.SetPipelineRequest
-	75,  // 105: slipway.v1.Control.FreezeApp:input_type -> slipway.v1.FreezeAppRequest
-	76,  // 106: slipway.v1.Control.PromoteFrom:input_type -> slipway.v1.ProposeRequest
-	76,  // 107: slipway.v1.Control.Propose:input_type -> slipway.v1.ProposeRequest
-	8,   // 108: slipway.v1.Control.ListProposals:input_type -> slipway.v1.AppRequest
-	77,  // 109: slipway.v1.Control.GetProposal:input_type -> slipway.v1.GetProposalRequest
-	23,  // 110: slipway.v1.Control.ApproveProposal:input_type -> slipway.v1.ObjectRequest
-	23,  // 111: slipway.v1.Control.RejectProposal:input_type -> slipway.v1.ObjectRequest
-	53,  // 112: slipway.v1.Control.Deploy:input_type -> slipway.v1.DeployRequest
-	54,  // 113: slipway.v1.Control.WaitForDeploy:input_type -> slipway.v1.WaitForDeployRequest
-	8,   // 114: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
-	23,  // 115: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
-	23,  // 116: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
-	8,   // 117: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
-	78,  // 118: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
-	41,  // 119: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
-	8,   // 120: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
-	23,  // 121: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
-	22,  // 122: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
-	8,   // 123: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
-	23,  // 124: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
-	23,  // 125: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
-	23,  // 126: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
-	23,  // 127: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
-	26,  // 128: slipway.v1.Control.RestoreBackup:input_type -> slipway.v1.RestoreBackupRequest
-	26,  // 129: slipway.v1.Control.PrepareRestore:input_type -> slipway.v1.RestoreBackupRequest
-	26,  // 130: slipway.v1.Control.StartRestore:input_type -> slipway.v1.RestoreBackupRequest
-	23,  // 131: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
-	23,  // 132: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
-	24,  // 133: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
-	24,  // 134: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
-	34,  // 135: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
-	35,  // 136: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
-	36,  // 137: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
-	37,  // 138: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
-	34,  // 139: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
-	38,  // 140: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
-	39,  // 141: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
-	40,  // 142: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
-	3,   // 143: slipway.v1.Control.ListGitHosts:input_type -> slipway.v1.GetRackRequest
-	67,  // 144: slipway.v1.Control.ListRepositories:input_type -> slipway.v1.ListRepositoriesRequest
-	13,  // 145: slipway.v1.Control.PutGitHost:input_type -> slipway.v1.GitHostRequest
-	13,  // 146: slipway.v1.Control.RemoveGitHost:input_type -> slipway.v1.GitHostRequest
-	8,   // 147: slipway.v1.Control.ListGit:input_type -> slipway.v1.AppRequest
-	14,  // 148: slipway.v1.Control.ConnectGit:input_type -> slipway.v1.ConnectGitRequest
-	8,   // 149: slipway.v1.Control.DisconnectGit:input_type -> slipway.v1.AppRequest
-	15,  // 150: slipway.v1.Control.DeployGit:input_type -> slipway.v1.GitRunRequest
-	19,  // 151: slipway.v1.Control.SetPreviews:input_type -> slipway.v1.SetPreviewsRequest
-	15,  // 152: slipway.v1.Control.ApprovePreview:input_type -> slipway.v1.GitRunRequest
-	16,  // 153: slipway.v1.Control.PauseGit:input_type -> slipway.v1.PauseGitRequest
-	17,  // 154: slipway.v1.Control.VisitPreview:input_type -> slipway.v1.VisitPreviewRequest
-	8,   // 155: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
-	45,  // 156: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
-	23,  // 157: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
-	42,  // 158: slipway.v1.Control.RunJob:input_type -> slipway.v1.RunJobRequest
-	8,   // 159: slipway.v1.Control.ListJobs:input_type -> slipway.v1.AppRequest
-	43,  // 160: slipway.v1.Control.GetJob:input_type -> slipway.v1.GetJobRequest
-	23,  // 161: slipway.v1.Control.CancelJob:input_type -> slipway.v1.ObjectRequest
-	23,  // 162: slipway.v1.Control.RetryJob:input_type -> slipway.v1.ObjectRequest
-	0,   // 163: slipway.v1.Control.ListQueues:input_type -> slipway.v1.Empty
-	44,  // 164: slipway.v1.Control.PutQueue:input_type -> slipway.v1.QueueRequest
-	44,  // 165: slipway.v1.Control.RemoveQueue:input_type -> slipway.v1.QueueRequest
-	147, // 166: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
-	23,  // 167: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
-	23,  // 168: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
-	148, // 169: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
-	149, // 170: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
-	23,  // 171: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
-	41,  // 172: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
-	79,  // 173: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
-	80,  // 174: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
-	84,  // 175: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
-	83,  // 176: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
-	5,   // 177: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
-	85,  // 178: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
-	85,  // 179: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
-	86,  // 180: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
-	87,  // 181: slipway.v1.Control.SpreadCopies:input_type -> slipway.v1.SpreadCopiesRequest
-	85,  // 182: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
-	145, // 183: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
-	146, // 184: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
-	88,  // 185: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
-	92,  // 186: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
-	90,  // 187: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
-	91,  // 188: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
-	3,   // 189: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
-	89,  // 190: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
-	93,  // 191: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
-	94,  // 192: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
-	95,  // 193: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
-	3,   // 194: slipway.v1.Control.GetKeptRelease:input_type -> slipway.v1.GetRackRequest
-	32,  // 195: slipway.v1.Control.UploadReleaseFile:input_type -> slipway.v1.UploadReleaseFileRequest
-	31,  // 196: slipway.v1.Control.KeepRelease:input_type -> slipway.v1.KeepReleaseRequest
-	33,  // 197: slipway.v1.Control.ReadReleaseFile:input_type -> slipway.v1.ReleaseFileRequest
-	97,  // 198: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
-	98,  // 199: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
-	119, // 200: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
-	120, // 201: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
-	121, // 202: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
-	99,  // 203: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
-	100, // 204: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
-	101, // 205: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
-	101, // 206: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
-	102, // 207: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
-	103, // 208: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
-	104, // 209: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
-	105, // 210: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
-	106, // 211: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
-	107, // 212: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
-	108, // 213: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
-	109, // 214: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
-	110, // 215: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
-	111, // 216: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
-	112, // 217: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
-	113, // 218: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
-	114, // 219: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
-	114, // 220: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
-	8,   // 221: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
-	115, // 222: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
-	116, // 223: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
-	116, // 224: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
-	117, // 225: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
-	118, // 226: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
-	122, // 227: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
-	123, // 228: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
-	125, // 229: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
-	126, // 230: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
-	127, // 231: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
-	128, // 232: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
-	129, // 233: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
-	130, // 234: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
-	131, // 235: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
-	131, // 236: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
-	131, // 237: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
-	132, // 238: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
-	133, // 239: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
-	135, // 240: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
-	137, // 241: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
-	138, // 242: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
-	138, // 243: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
-	139, // 244: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
-	140, // 245: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
-	123, // 246: slipway.v1.Control.Invite:input_type -> slipway.v1.CreateTokenRequest
-	141, // 247: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
-	142, // 248: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
-	143, // 249: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
-	1,   // 250: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
-	2,   // 251: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
-	1,   // 252: slipway.v1.Control.Events:output_type -> slipway.v1.Document
-	1,   // 253: slipway.v1.Control.GetDisks:output_type -> slipway.v1.Document
-	1,   // 254: slipway.v1.Control.FreeDisks:output_type -> slipway.v1.Document
-	1,   // 255: slipway.v1.Control.ExportRack:output_type -> slipway.v1.Document
-	1,   // 256: slipway.v1.Control.ApplyRack:output_type -> slipway.v1.Document
-	2,   // 257: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
-	1,   // 258: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
-	1,   // 259: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
-	0,   // 260: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
-	0,   // 261: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
-	0,   // 262: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
-	2,   // 263: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
-	1,   // 264: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
-	0,   // 265: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
-	1,   // 266: slipway.v1.Control.CloneApp:output_type -> slipway.v1.Document
-	0,   // 267: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
-	1,   // 268: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
-	0,   // 269: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
-	1,   // 270: slipway.v1.Control.StopApp:output_type -> slipway.v1.Document
-	1,   // 271: slipway.v1.Control.StartApp:output_type -> slipway.v1.Document
-	1,   // 272: slipway.v1.Control.RenameApp:output_type -> slipway.v1.Document
-	1,   // 273: slipway.v1.Control.GetManifest:output_type -> slipway.v1.Document
-	1,   // 274: slipway.v1.Control.ChangeManifest:output_type -> slipway.v1.Document
-	1,   // 275: slipway.v1.Control.ListTemplates:output_type -> slipway.v1.Document
-	1,   // 276: slipway.v1.Control.GetTemplate:output_type -> slipway.v1.Document
-	1,   // 277: slipway.v1.Control.ListCatalogues:output_type -> slipway.v1.Document
-	0,   // 278: slipway.v1.Control.PutCatalogue:output_type -> slipway.v1.Empty
-	2,   // 279: slipway.v1.Control.ListSharedVariables:output_type -> slipway.v1.Documents
-	0,   // 280: slipway.v1.Control.PutSharedVariable:output_type -> slipway.v1.Empty
-	0,   // 281: slipway.v1.Control.RemoveSharedVariable:output_type -> slipway.v1.Empty
-	0,   // 282: slipway.v1.Control.SetRackDomain:output_type -> slipway.v1.Empty
-	1,   // 283: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
-	1,   // 284: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
-	1,   // 285: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
-	1,   // 286: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
-	2,   // 287: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
-	2,   // 288: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
-	1,   // 289: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
-	1,   // 290: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
-	1,   // 291: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
-	1,   // 292: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
-	0,   // 293: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
-	1,   // 294: slipway.v1.Control.RestoreVolume:output_type -> slipway.v1.Document
-	1,   // 295: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
-	2,   // 296: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
-	1,   // 297: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
-	0,   // 298: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
-	2,   // 299: slipway.v1.Control.RestoreApp:output_type -> slipway.v1.Documents
-	1,   // 300: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
-	1,   // 301: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
-	1,   // 302: slipway.v1.Control.PruneVolume:output_type -> slipway.v1.Document
-	1,   // 303: slipway.v1.Control.BeginRestore:output_type -> slipway.v1.Document
-	1,   // 304: slipway.v1.Control.BeginClone:output_type -> slipway.v1.Document
-	2,   // 305: slipway.v1.Control.ListOperations:output_type -> slipway.v1.Documents
-	1,   // 306: slipway.v1.Control.GetOperation:output_type -> slipway.v1.Document
-	1,   // 307: slipway.v1.Control.CancelOperation:output_type -> slipway.v1.Document
-	2,   // 308: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
-	1,   // 309: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
-	2,   // 310: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
-	2,   // 311: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
-	1,   // 312: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
-	2,   // 313: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
-	0,   // 314: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
-	2,   // 315: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
-	2,   // 316: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
-	1,   // 317: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
-	56,  // 318: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
-	59,  // 319: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
-	1,   // 320: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
-	2,   // 321: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
-	1,   // 322: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
-	68,  // 323: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
-	1,   // 324: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
-	149, // 325: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
-	2,   // 326: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
-	1,   // 327: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
-	1,   // 328: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
-	72,  // 329: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
-	1,   // 330: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
-	1,   // 331: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
-	1,   // 332: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
-	1,   // 333: slipway.v1.Control.PromoteResources:output_type -> slipway.v1.Document
-	1,   // 334: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
-	2,   // 335: slipway.v1.Control.ListPipelines:output_type -> slipway.v1.Documents
-	0,   // 336: slipway.v1.Control.SetPipeline:output_type -> slipway.v1.Empty
-	0,   // 337: slipway.v1.Control.FreezeApp:output_type -> slipway.v1.Empty
-	1,   // 338: slipway.v1.Control.PromoteFrom:output_type -> slipway.v1.Document
-	1,   // 339: slipway.v1.Control.Propose:output_type -> slipway.v1.Document
-	2,   // 340: slipway.v1.Control.ListProposals:output_type -> slipway.v1.Documents
-	1,   // 341: slipway.v1.Control.GetProposal:output_type -> slipway.v1.Document
-	1,   // 342: slipway.v1.Control.ApproveProposal:output_type -> slipway.v1.Document
-	1,   // 343: slipway.v1.Control.RejectProposal:output_type -> slipway.v1.Document
-	1,   // 344: slipway.v1.Control.Deploy:output_type -> slipway.v1.Document
-	1,   // 345: slipway.v1.Control.WaitForDeploy:output_type -> slipway.v1.Document
-	2,   // 346: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
-	1,   // 347: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
-	1,   // 348: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
-	2,   // 349: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
-	1,   // 350: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
-	0,   // 351: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
-	2,   // 352: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
-	0,   // 353: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
-	1,   // 354: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
-	2,   // 355: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
-	1,   // 356: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
-	1,   // 357: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
-	0,   // 358: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
-	68,  // 359: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
-	0,   // 360: slipway.v1.Control.RestoreBackup:output_type -> slipway.v1.Empty
-	1,   // 361: slipway.v1.Control.PrepareRestore:output_type -> slipway.v1.Document
-	1,   // 362: slipway.v1.Control.StartRestore:output_type -> slipway.v1.Document
-	1,   // 363: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
-	1,   // 364: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
-	1,   // 365: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
-	1,   // 366: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
-	1,   // 367: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
-	1,   // 368: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
-	0,   // 369: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
-	0,   // 370: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
-	1,   // 371: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
-	1,   // 372: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
-	1,   // 373: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
-	0,   // 374: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
-	2,   // 375: slipway.v1.Control.ListGitHosts:output_type -> slipway.v1.Documents
-	2,   // 376: slipway.v1.Control.ListRepositories:output_type -> slipway.v1.Documents
-	1,   // 377: slipway.v1.Control.PutGitHost:output_type -> slipway.v1.Document
-	0,   // 378: slipway.v1.Control.RemoveGitHost:output_type -> slipway.v1.Empty
-	2,   // 379: slipway.v1.Control.ListGit:output_type -> slipway.v1.Documents
-	1,   // 380: slipway.v1.Control.ConnectGit:output_type -> slipway.v1.Document
-	0,   // 381: slipway.v1.Control.DisconnectGit:output_type -> slipway.v1.Empty
-	1,   // 382: slipway.v1.Control.DeployGit:output_type -> slipway.v1.Document
-	0,   // 383: slipway.v1.Control.SetPreviews:output_type -> slipway.v1.Empty
-	0,   // 384: slipway.v1.Control.ApprovePreview:output_type -> slipway.v1.Empty
-	0,   // 385: slipway.v1.Control.PauseGit:output_type -> slipway.v1.Empty
-	18,  // 386: slipway.v1.Control.VisitPreview:output_type -> slipway.v1.VisitPreviewReply
-	2,   // 387: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
-	1,   // 388: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
-	2,   // 389: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
-	1,   // 390: slipway.v1.Control.RunJob:output_type -> slipway.v1.Document
-	2,   // 391: slipway.v1.Control.ListJobs:output_type -> slipway.v1.Documents
-	1,   // 392: slipway.v1.Control.GetJob:output_type -> slipway.v1.Document
-	1,   // 393: slipway.v1.Control.CancelJob:output_type -> slipway.v1.Document
-	1,   // 394: slipway.v1.Control.RetryJob:output_type -> slipway.v1.Document
-	2,   // 395: slipway.v1.Control.ListQueues:output_type -> slipway.v1.Documents
-	0,   // 396: slipway.v1.Control.PutQueue:output_type -> slipway.v1.Empty
-	0,   // 397: slipway.v1.Control.RemoveQueue:output_type -> slipway.v1.Empty
-	2,   // 398: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
-	1,   // 399: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
-	0,   // 400: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
-	1,   // 401: slipway.v1.Control.Run:output_type -> slipway.v1.Document
-	149, // 402: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
-	1,   // 403: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
-	1,   // 404: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
-	1,   // 405: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
-	1,   // 406: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
-	2,   // 407: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
-	2,   // 408: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
-	2,   // 409: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
-	1,   // 410: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
-	1,   // 411: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
-	1,   // 412: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
-	1,   // 413: slipway.v1.Control.SpreadCopies:output_type -> slipway.v1.Document
-	0,   // 414: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
-	2,   // 415: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
-	1,   // 416: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
-	2,   // 417: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
-	0,   // 418: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
-	1,   // 419: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
-	1,   // 420: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
-	1,   // 421: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
-	1,   // 422: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
-	2,   // 423: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
-	2,   // 424: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
-	96,  // 425: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
-	1,   // 426: slipway.v1.Control.GetKeptRelease:output_type -> slipway.v1.Document
-	59,  // 427: slipway.v1.Control.UploadReleaseFile:output_type -> slipway.v1.UploadSourceReply
-	0,   // 428: slipway.v1.Control.KeepRelease:output_type -> slipway.v1.Empty
-	96,  // 429: slipway.v1.Control.ReadReleaseFile:output_type -> slipway.v1.BackupChunk
-	2,   // 430: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
-	2,   // 431: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
-	2,   // 432: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
-	1,   // 433: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
-	0,   // 434: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
-	2,   // 435: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
-	1,   // 436: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
-	0,   // 437: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
-	0,   // 438: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
-	0,   // 439: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
-	1,   // 440: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
-	1,   // 441: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
-	0,   // 442: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
-	2,   // 443: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
-	1,   // 444: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
-	0,   // 445: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
-	1,   // 446: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
-	0,   // 447: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
-	0,   // 448: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
-	2,   // 449: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
-	1,   // 450: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
-	0,   // 451: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
-	2,   // 452: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
-	1,   // 453: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
-	1,   // 454: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
-	0,   // 455: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
-	0,   // 456: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
-	1,   // 457: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
-	0,   // 458: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
-	2,   // 459: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
-	124, // 460: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
-	0,   // 461: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
-	124, // 462: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
-	1,   // 463: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
-	1,   // 464: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
-	0,   // 465: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
-	1,   // 466: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
-	0,   // 467: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
-	0,   // 468: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
-	0,   // 469: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
-	1,   // 470: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
-	134, // 471: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
-	136, // 472: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
-	1,   // 473: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
-	1,   // 474: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
-	0,   // 475: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
-	136, // 476: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
-	1,   // 477: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
-	144, // 478: slipway.v1.Control.Invite:output_type -> slipway.v1.PassReply
-	144, // 479: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
-	144, // 480: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
-	0,   // 481: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
-	250, // [250:482] is the sub-list for method output_type
-	18,  // [18:250] is the sub-list for method input_type
+	49,  // 34: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
+	8,   // 35: slipway.v1.Control.GetNetwork:input_type -> slipway.v1.AppRequest
+	48,  // 36: slipway.v1.Control.CloseNetwork:input_type -> slipway.v1.CloseNetworkRequest
+	8,   // 37: slipway.v1.Control.StopApp:input_type -> slipway.v1.AppRequest
+	8,   // 38: slipway.v1.Control.StartApp:input_type -> slipway.v1.AppRequest
+	62,  // 39: slipway.v1.Control.RenameApp:input_type -> slipway.v1.RenameAppRequest
+	8,   // 40: slipway.v1.Control.GetManifest:input_type -> slipway.v1.AppRequest
+	59,  // 41: slipway.v1.Control.ChangeManifest:input_type -> slipway.v1.ChangeManifestRequest
+	60,  // 42: slipway.v1.Control.ListTemplates:input_type -> slipway.v1.TemplateRequest
+	60,  // 43: slipway.v1.Control.GetTemplate:input_type -> slipway.v1.TemplateRequest
+	3,   // 44: slipway.v1.Control.ListCatalogues:input_type -> slipway.v1.GetRackRequest
+	61,  // 45: slipway.v1.Control.PutCatalogue:input_type -> slipway.v1.CatalogueRequest
+	63,  // 46: slipway.v1.Control.ListSharedVariables:input_type -> slipway.v1.SharedVariableRequest
+	63,  // 47: slipway.v1.Control.PutSharedVariable:input_type -> slipway.v1.SharedVariableRequest
+	63,  // 48: slipway.v1.Control.RemoveSharedVariable:input_type -> slipway.v1.SharedVariableRequest
+	64,  // 49: slipway.v1.Control.SetRackDomain:input_type -> slipway.v1.RackDomainRequest
+	50,  // 50: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
+	39,  // 51: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
+	8,   // 52: slipway.v1.Control.CancelDeployment:input_type -> slipway.v1.AppRequest
+	8,   // 53: slipway.v1.Control.ContinueDeployment:input_type -> slipway.v1.AppRequest
+	8,   // 54: slipway.v1.Control.ListVolumes:input_type -> slipway.v1.AppRequest
+	8,   // 55: slipway.v1.Control.ListVolumeRecords:input_type -> slipway.v1.AppRequest
+	26,  // 56: slipway.v1.Control.GiveUpVolume:input_type -> slipway.v1.VolumeRequest
+	26,  // 57: slipway.v1.Control.RevertVolume:input_type -> slipway.v1.VolumeRequest
+	26,  // 58: slipway.v1.Control.MoveVolume:input_type -> slipway.v1.VolumeRequest
+	26,  // 59: slipway.v1.Control.BackUpVolume:input_type -> slipway.v1.VolumeRequest
+	26,  // 60: slipway.v1.Control.DeleteVolumeBackup:input_type -> slipway.v1.VolumeRequest
+	26,  // 61: slipway.v1.Control.ForceFailover:input_type -> slipway.v1.VolumeRequest
+	8,   // 62: slipway.v1.Control.ListAppBackups:input_type -> slipway.v1.AppRequest
+	25,  // 63: slipway.v1.Control.BackUpApp:input_type -> slipway.v1.AppBackupRequest
+	25,  // 64: slipway.v1.Control.DeleteAppBackup:input_type -> slipway.v1.AppBackupRequest
+	27,  // 65: slipway.v1.Control.UpgradeResource:input_type -> slipway.v1.UpgradeResourceRequest
+	28,  // 66: slipway.v1.Control.ChangePassword:input_type -> slipway.v1.ChangePasswordRequest
+	26,  // 67: slipway.v1.Control.PruneVolume:input_type -> slipway.v1.VolumeRequest
+	46,  // 68: slipway.v1.Control.BeginRestore:input_type -> slipway.v1.BeginRestoreRequest
+	45,  // 69: slipway.v1.Control.BeginClone:input_type -> slipway.v1.CloneAppRequest
+	47,  // 70: slipway.v1.Control.ListOperations:input_type -> slipway.v1.OperationRequest
+	47,  // 71: slipway.v1.Control.GetOperation:input_type -> slipway.v1.OperationRequest
+	47,  // 72: slipway.v1.Control.CancelOperation:input_type -> slipway.v1.OperationRequest
+	7,   // 73: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
+	8,   // 74: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
+	8,   // 75: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
+	8,   // 76: slipway.v1.Control.CheckDomains:input_type -> slipway.v1.AppRequest
+	21,  // 77: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
+	20,  // 78: slipway.v1.Control.AddDomains:input_type -> slipway.v1.DomainsRequest
+	20,  // 79: slipway.v1.Control.RemoveDomains:input_type -> slipway.v1.DomainsRequest
+	20,  // 80: slipway.v1.Control.FindDomains:input_type -> slipway.v1.DomainsRequest
+	8,   // 81: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
+	12,  // 82: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
+	53,  // 83: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
+	56,  // 84: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
+	58,  // 85: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
+	8,   // 86: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
+	23,  // 87: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
+	23,  // 88: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
+	67,  // 89: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
+	68,  // 90: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
+	8,   // 91: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
+	23,  // 92: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
+	69,  // 93: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
+	23,  // 94: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
+	71,  // 95: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
+	23,  // 96: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
+	23,  // 97: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
+	23,  // 98: slipway.v1.Control.PromoteResources:input_type -> slipway.v1.ObjectRequest
+	23,  // 99: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
+	8,   // 100: slipway.v1.Control.ListPipelines:input_type -> slipway.v1.AppRequest
+	72,  // 101: slipway.v1.Control.SetPipeline:input_type -> slipway.v1.SetPipelineRequest
+	73,  // 102: slipway.v1.Control.FreezeApp:input_type -> slipway.v1.FreezeAppRequest
+	74,  // 103: slipway.v1.Control.PromoteFrom:input_type -> slipway.v1.ProposeRequest
+	74,  // 104: slipway.v1.Control.Propose:input_type -> slipway.v1.ProposeRequest
+	8,   // 105: slipway.v1.Control.ListProposals:input_type -> slipway.v1.AppRequest
+	75,  // 106: slipway.v1.Control.GetProposal:input_type -> slipway.v1.GetProposalRequest
+	23,  // 107: slipway.v1.Control.ApproveProposal:input_type -> slipway.v1.ObjectRequest
+	23,  // 108: slipway.v1.Control.RejectProposal:input_type -> slipway.v1.ObjectRequest
+	51,  // 109: slipway.v1.Control.Deploy:input_type -> slipway.v1.DeployRequest
+	52,  // 110: slipway.v1.Control.WaitForDeploy:input_type -> slipway.v1.WaitForDeployRequest
+	8,   // 111: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
+	23,  // 112: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
+	23,  // 113: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
+	8,   // 114: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
+	76,  // 115: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
+	39,  // 116: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
+	8,   // 117: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
+	23,  // 118: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
+	22,  // 119: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
+	8,   // 120: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
+	23,  // 121: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
+	23,  // 122: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
+	23,  // 123: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
+	23,  // 124: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
+	23,  // 125: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
+	23,  // 126: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
+	24,  // 127: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
+	24,  // 128: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
+	32,  // 129: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
+	33,  // 130: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
+	34,  // 131: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
+	35,  // 132: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
+	32,  // 133: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
+	36,  // 134: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
+	37,  // 135: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
+	38,  // 136: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
+	3,   // 137: slipway.v1.Control.ListGitHosts:input_type -> slipway.v1.GetRackRequest
+	65,  // 138: slipway.v1.Control.ListRepositories:input_type -> slipway.v1.ListRepositoriesRequest
+	13,  // 139: slipway.v1.Control.PutGitHost:input_type -> slipway.v1.GitHostRequest
+	13,  // 140: slipway.v1.Control.RemoveGitHost:input_type -> slipway.v1.GitHostRequest
+	8,   // 141: slipway.v1.Control.ListGit:input_type -> slipway.v1.AppRequest
+	14,  // 142: slipway.v1.Control.ConnectGit:input_type -> slipway.v1.ConnectGitRequest
+	8,   // 143: slipway.v1.Control.DisconnectGit:input_type -> slipway.v1.AppRequest
+	15,  // 144: slipway.v1.Control.DeployGit:input_type -> slipway.v1.GitRunRequest
+	19,  // 145: slipway.v1.Control.SetPreviews:input_type -> slipway.v1.SetPreviewsRequest
+	15,  // 146: slipway.v1.Control.ApprovePreview:input_type -> slipway.v1.GitRunRequest
+	16,  // 147: slipway.v1.Control.PauseGit:input_type -> slipway.v1.PauseGitRequest
+	17,  // 148: slipway.v1.Control.VisitPreview:input_type -> slipway.v1.VisitPreviewRequest
+	8,   // 149: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
+	43,  // 150: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
+	23,  // 151: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
+	40,  // 152: slipway.v1.Control.RunJob:input_type -> slipway.v1.RunJobRequest
+	8,   // 153: slipway.v1.Control.ListJobs:input_type -> slipway.v1.AppRequest
+	41,  // 154: slipway.v1.Control.GetJob:input_type -> slipway.v1.GetJobRequest
+	23,  // 155: slipway.v1.Control.CancelJob:input_type -> slipway.v1.ObjectRequest
+	23,  // 156: slipway.v1.Control.RetryJob:input_type -> slipway.v1.ObjectRequest
+	0,   // 157: slipway.v1.Control.ListQueues:input_type -> slipway.v1.Empty
+	42,  // 158: slipway.v1.Control.PutQueue:input_type -> slipway.v1.QueueRequest
+	42,  // 159: slipway.v1.Control.RemoveQueue:input_type -> slipway.v1.QueueRequest
+	145, // 160: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
+	23,  // 161: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
+	23,  // 162: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
+	146, // 163: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
+	147, // 164: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
+	23,  // 165: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
+	39,  // 166: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
+	77,  // 167: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
+	78,  // 168: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
+	82,  // 169: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
+	81,  // 170: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
+	5,   // 171: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
+	83,  // 172: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
+	83,  // 173: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
+	84,  // 174: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
+	85,  // 175: slipway.v1.Control.SpreadCopies:input_type -> slipway.v1.SpreadCopiesRequest
+	83,  // 176: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
+	143, // 177: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
+	144, // 178: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
+	86,  // 179: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
+	90,  // 180: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
+	88,  // 181: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
+	89,  // 182: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
+	3,   // 183: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
+	87,  // 184: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
+	91,  // 185: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
+	92,  // 186: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
+	93,  // 187: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
+	3,   // 188: slipway.v1.Control.GetKeptRelease:input_type -> slipway.v1.GetRackRequest
+	30,  // 189: slipway.v1.Control.UploadReleaseFile:input_type -> slipway.v1.UploadReleaseFileRequest
+	29,  // 190: slipway.v1.Control.KeepRelease:input_type -> slipway.v1.KeepReleaseRequest
+	31,  // 191: slipway.v1.Control.ReadReleaseFile:input_type -> slipway.v1.ReleaseFileRequest
+	95,  // 192: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
+	96,  // 193: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
+	117, // 194: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
+	118, // 195: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
+	119, // 196: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
+	97,  // 197: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
+	98,  // 198: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
+	99,  // 199: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
+	99,  // 200: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
+	100, // 201: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
+	101, // 202: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
+	102, // 203: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
+	103, // 204: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
+	104, // 205: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
+	105, // 206: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
+	106, // 207: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
+	107, // 208: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
+	108, // 209: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
+	109, // 210: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
+	110, // 211: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
+	111, // 212: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
+	112, // 213: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
+	112, // 214: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
+	8,   // 215: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
+	113, // 216: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
+	114, // 217: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
+	114, // 218: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
+	115, // 219: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
+	116, // 220: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
+	120, // 221: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
+	121, // 222: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
+	123, // 223: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
+	124, // 224: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
+	125, // 225: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
+	126, // 226: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
+	127, // 227: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
+	128, // 228: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
+	129, // 229: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
+	129, // 230: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
+	129, // 231: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
+	130, // 232: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
+	131, // 233: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
+	133, // 234: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
+	135, // 235: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
+	136, // 236: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	136, // 237: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	137, // 238: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
+	138, // 239: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
+	121, // 240: slipway.v1.Control.Invite:input_type -> slipway.v1.CreateTokenRequest
+	139, // 241: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
+	140, // 242: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
+	141, // 243: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
+	1,   // 244: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
+	2,   // 245: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
+	1,   // 246: slipway.v1.Control.Events:output_type -> slipway.v1.Document
+	1,   // 247: slipway.v1.Control.GetDisks:output_type -> slipway.v1.Document
+	1,   // 248: slipway.v1.Control.FreeDisks:output_type -> slipway.v1.Document
+	1,   // 249: slipway.v1.Control.ExportRack:output_type -> slipway.v1.Document
+	1,   // 250: slipway.v1.Control.ApplyRack:output_type -> slipway.v1.Document
+	2,   // 251: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
+	1,   // 252: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
+	1,   // 253: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
+	0,   // 254: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
+	0,   // 255: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
+	0,   // 256: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
+	2,   // 257: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
+	1,   // 258: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
+	0,   // 259: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
+	0,   // 260: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
+	1,   // 261: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
+	0,   // 262: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
+	1,   // 263: slipway.v1.Control.StopApp:output_type -> slipway.v1.Document
+	1,   // 264: slipway.v1.Control.StartApp:output_type -> slipway.v1.Document
+	1,   // 265: slipway.v1.Control.RenameApp:output_type -> slipway.v1.Document
+	1,   // 266: slipway.v1.Control.GetManifest:output_type -> slipway.v1.Document
+	1,   // 267: slipway.v1.Control.ChangeManifest:output_type -> slipway.v1.Document
+	1,   // 268: slipway.v1.Control.ListTemplates:output_type -> slipway.v1.Document
+	1,   // 269: slipway.v1.Control.GetTemplate:output_type -> slipway.v1.Document
+	1,   // 270: slipway.v1.Control.ListCatalogues:output_type -> slipway.v1.Document
+	0,   // 271: slipway.v1.Control.PutCatalogue:output_type -> slipway.v1.Empty
+	2,   // 272: slipway.v1.Control.ListSharedVariables:output_type -> slipway.v1.Documents
+	0,   // 273: slipway.v1.Control.PutSharedVariable:output_type -> slipway.v1.Empty
+	0,   // 274: slipway.v1.Control.RemoveSharedVariable:output_type -> slipway.v1.Empty
+	0,   // 275: slipway.v1.Control.SetRackDomain:output_type -> slipway.v1.Empty
+	1,   // 276: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
+	1,   // 277: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
+	1,   // 278: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
+	1,   // 279: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
+	2,   // 280: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
+	2,   // 281: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
+	1,   // 282: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
+	1,   // 283: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
+	1,   // 284: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
+	1,   // 285: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
+	0,   // 286: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
+	1,   // 287: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
+	2,   // 288: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
+	1,   // 289: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
+	0,   // 290: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
+	1,   // 291: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
+	1,   // 292: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
+	1,   // 293: slipway.v1.Control.PruneVolume:output_type -> slipway.v1.Document
+	1,   // 294: slipway.v1.Control.BeginRestore:output_type -> slipway.v1.Document
+	1,   // 295: slipway.v1.Control.BeginClone:output_type -> slipway.v1.Document
+	2,   // 296: slipway.v1.Control.ListOperations:output_type -> slipway.v1.Documents
+	1,   // 297: slipway.v1.Control.GetOperation:output_type -> slipway.v1.Document
+	1,   // 298: slipway.v1.Control.CancelOperation:output_type -> slipway.v1.Document
+	2,   // 299: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
+	1,   // 300: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
+	2,   // 301: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
+	2,   // 302: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
+	1,   // 303: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
+	2,   // 304: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
+	0,   // 305: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
+	2,   // 306: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
+	2,   // 307: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
+	1,   // 308: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
+	54,  // 309: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
+	57,  // 310: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
+	1,   // 311: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
+	2,   // 312: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
+	1,   // 313: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
+	66,  // 314: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
+	1,   // 315: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
+	147, // 316: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
+	2,   // 317: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
+	1,   // 318: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
+	1,   // 319: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
+	70,  // 320: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
+	1,   // 321: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
+	1,   // 322: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
+	1,   // 323: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
+	1,   // 324: slipway.v1.Control.PromoteResources:output_type -> slipway.v1.Document
+	1,   // 325: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
+	2,   // 326: slipway.v1.Control.ListPipelines:output_type -> slipway.v1.Documents
+	0,   // 327: slipway.v1.Control.SetPipeline:output_type -> slipway.v1.Empty
+	0,   // 328: slipway.v1.Control.FreezeApp:output_type -> slipway.v1.Empty
+	1,   // 329: slipway.v1.Control.PromoteFrom:output_type -> slipway.v1.Document
+	1,   // 330: slipway.v1.Control.Propose:output_type -> slipway.v1.Document
+	2,   // 331: slipway.v1.Control.ListProposals:output_type -> slipway.v1.Documents
+	1,   // 332: slipway.v1.Control.GetProposal:output_type -> slipway.v1.Document
+	1,   // 333: slipway.v1.Control.ApproveProposal:output_type -> slipway.v1.Document
+	1,   // 334: slipway.v1.Control.RejectProposal:output_type -> slipway.v1.Document
+	1,   // 335: slipway.v1.Control.Deploy:output_type -> slipway.v1.Document
+	1,   // 336: slipway.v1.Control.WaitForDeploy:output_type -> slipway.v1.Document
+	2,   // 337: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
+	1,   // 338: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
+	1,   // 339: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
+	2,   // 340: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
+	1,   // 341: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
+	0,   // 342: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
+	2,   // 343: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
+	0,   // 344: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
+	1,   // 345: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
+	2,   // 346: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
+	1,   // 347: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
+	1,   // 348: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
+	0,   // 349: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
+	66,  // 350: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
+	1,   // 351: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
+	1,   // 352: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
+	1,   // 353: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
+	1,   // 354: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
+	1,   // 355: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
+	1,   // 356: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
+	0,   // 357: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
+	0,   // 358: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
+	1,   // 359: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
+	1,   // 360: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
+	1,   // 361: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
+	0,   // 362: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
+	2,   // 363: slipway.v1.Control.ListGitHosts:output_type -> slipway.v1.Documents
+	2,   // 364: slipway.v1.Control.ListRepositories:output_type -> slipway.v1.Documents
+	1,   // 365: slipway.v1.Control.PutGitHost:output_type -> slipway.v1.Document
+	0,   // 366: slipway.v1.Control.RemoveGitHost:output_type -> slipway.v1.Empty
+	2,   // 367: slipway.v1.Control.ListGit:output_type -> slipway.v1.Documents
+	1,   // 368: slipway.v1.Control.ConnectGit:output_type -> slipway.v1.Document
+	0,   // 369: slipway.v1.Control.DisconnectGit:output_type -> slipway.v1.Empty
+	1,   // 370: slipway.v1.Control.DeployGit:output_type -> slipway.v1.Document
+	0,   // 371: slipway.v1.Control.SetPreviews:output_type -> slipway.v1.Empty
+	0,   // 372: slipway.v1.Control.ApprovePreview:output_type -> slipway.v1.Empty
+	0,   // 373: slipway.v1.Control.PauseGit:output_type -> slipway.v1.Empty
+	18,  // 374: slipway.v1.Control.VisitPreview:output_type -> slipway.v1.VisitPreviewReply
+	2,   // 375: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
+	1,   // 376: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
+	2,   // 377: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
+	1,   // 378: slipway.v1.Control.RunJob:output_type -> slipway.v1.Document
+	2,   // 379: slipway.v1.Control.ListJobs:output_type -> slipway.v1.Documents
+	1,   // 380: slipway.v1.Control.GetJob:output_type -> slipway.v1.Document
+	1,   // 381: slipway.v1.Control.CancelJob:output_type -> slipway.v1.Document
+	1,   // 382: slipway.v1.Control.RetryJob:output_type -> slipway.v1.Document
+	2,   // 383: slipway.v1.Control.ListQueues:output_type -> slipway.v1.Documents
+	0,   // 384: slipway.v1.Control.PutQueue:output_type -> slipway.v1.Empty
+	0,   // 385: slipway.v1.Control.RemoveQueue:output_type -> slipway.v1.Empty
+	2,   // 386: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
+	1,   // 387: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
+	0,   // 388: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
+	1,   // 389: slipway.v1.Control.Run:output_type -> slipway.v1.Document
+	147, // 390: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
+	1,   // 391: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
+	1,   // 392: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
+	1,   // 393: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
+	1,   // 394: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
+	2,   // 395: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
+	2,   // 396: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
+	2,   // 397: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
+	1,   // 398: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
+	1,   // 399: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
+	1,   // 400: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
+	1,   // 401: slipway.v1.Control.SpreadCopies:output_type -> slipway.v1.Document
+	0,   // 402: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
+	2,   // 403: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
+	1,   // 404: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
+	2,   // 405: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
+	0,   // 406: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
+	1,   // 407: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
+	1,   // 408: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
+	1,   // 409: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
+	1,   // 410: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
+	2,   // 411: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
+	2,   // 412: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
+	94,  // 413: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
+	1,   // 414: slipway.v1.Control.GetKeptRelease:output_type -> slipway.v1.Document
+	57,  // 415: slipway.v1.Control.UploadReleaseFile:output_type -> slipway.v1.UploadSourceReply
+	0,   // 416: slipway.v1.Control.KeepRelease:output_type -> slipway.v1.Empty
+	94,  // 417: slipway.v1.Control.ReadReleaseFile:output_type -> slipway.v1.BackupChunk
+	2,   // 418: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
+	2,   // 419: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
+	2,   // 420: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
+	1,   // 421: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
+	0,   // 422: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
+	2,   // 423: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
+	1,   // 424: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
+	0,   // 425: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
+	0,   // 426: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
+	0,   // 427: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
+	1,   // 428: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
+	1,   // 429: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
+	0,   // 430: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
+	2,   // 431: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
+	1,   // 432: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
+	0,   // 433: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
+	1,   // 434: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
+	0,   // 435: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
+	0,   // 436: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
+	2,   // 437: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
+	1,   // 438: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
+	0,   // 439: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
+	2,   // 440: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
+	1,   // 441: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
+	1,   // 442: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
+	0,   // 443: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
+	0,   // 444: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
+	1,   // 445: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
+	0,   // 446: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
+	2,   // 447: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
+	122, // 448: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
+	0,   // 449: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
+	122, // 450: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
+	1,   // 451: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
+	1,   // 452: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
+	0,   // 453: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
+	1,   // 454: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
+	0,   // 455: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
+	0,   // 456: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
+	0,   // 457: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
+	1,   // 458: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
+	132, // 459: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
+	134, // 460: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
+	1,   // 461: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
+	1,   // 462: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
+	0,   // 463: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
+	134, // 464: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
+	1,   // 465: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
+	142, // 466: slipway.v1.Control.Invite:output_type -> slipway.v1.PassReply
+	142, // 467: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
+	142, // 468: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
+	0,   // 469: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
+	244, // [244:470] is the sub-list for method output_type
+	18,  // [18:244] is the sub-list for method input_type
 	18,  // [18:18] is the sub-list for extension type_name
 	18,  // [18:18] is the sub-list for extension extendee
 	0,   // [0:18] is the sub-list for field type_name
@@ -11348,18 +11159,18 @@ func file_control_proto_init() {
 	if File_control_proto != nil {
 		return
 	}
-	file_control_proto_msgTypes[53].OneofWrappers = []any{}
-	file_control_proto_msgTypes[61].OneofWrappers = []any{}
-	file_control_proto_msgTypes[78].OneofWrappers = []any{}
-	file_control_proto_msgTypes[80].OneofWrappers = []any{
+	file_control_proto_msgTypes[51].OneofWrappers = []any{}
+	file_control_proto_msgTypes[59].OneofWrappers = []any{}
+	file_control_proto_msgTypes[76].OneofWrappers = []any{}
+	file_control_proto_msgTypes[78].OneofWrappers = []any{
 		(*WhatIfRequest_RemoveNode)(nil),
 		(*WhatIfRequest_DrainNode)(nil),
 		(*WhatIfRequest_AddNodes)(nil),
 		(*WhatIfRequest_Scale)(nil),
 		(*WhatIfRequest_Deploy)(nil),
 	}
-	file_control_proto_msgTypes[86].OneofWrappers = []any{}
-	file_control_proto_msgTypes[149].OneofWrappers = []any{
+	file_control_proto_msgTypes[84].OneofWrappers = []any{}
+	file_control_proto_msgTypes[147].OneofWrappers = []any{
 		(*Frame_Open)(nil),
 		(*Frame_Stdin)(nil),
 		(*Frame_StdinClose)(nil),
@@ -11379,7 +11190,7 @@ func file_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_control_proto_rawDesc), len(file_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   166,
+			NumMessages:   164,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

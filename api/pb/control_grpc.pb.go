@@ -42,7 +42,6 @@ const (
 	Control_ListTeams_FullMethodName                  = "/slipway.v1.Control/ListTeams"
 	Control_PutTeam_FullMethodName                    = "/slipway.v1.Control/PutTeam"
 	Control_RemoveTeam_FullMethodName                 = "/slipway.v1.Control/RemoveTeam"
-	Control_CloneApp_FullMethodName                   = "/slipway.v1.Control/CloneApp"
 	Control_ExpireApp_FullMethodName                  = "/slipway.v1.Control/ExpireApp"
 	Control_GetNetwork_FullMethodName                 = "/slipway.v1.Control/GetNetwork"
 	Control_CloseNetwork_FullMethodName               = "/slipway.v1.Control/CloseNetwork"
@@ -70,12 +69,10 @@ const (
 	Control_MoveVolume_FullMethodName                 = "/slipway.v1.Control/MoveVolume"
 	Control_BackUpVolume_FullMethodName               = "/slipway.v1.Control/BackUpVolume"
 	Control_DeleteVolumeBackup_FullMethodName         = "/slipway.v1.Control/DeleteVolumeBackup"
-	Control_RestoreVolume_FullMethodName              = "/slipway.v1.Control/RestoreVolume"
 	Control_ForceFailover_FullMethodName              = "/slipway.v1.Control/ForceFailover"
 	Control_ListAppBackups_FullMethodName             = "/slipway.v1.Control/ListAppBackups"
 	Control_BackUpApp_FullMethodName                  = "/slipway.v1.Control/BackUpApp"
 	Control_DeleteAppBackup_FullMethodName            = "/slipway.v1.Control/DeleteAppBackup"
-	Control_RestoreApp_FullMethodName                 = "/slipway.v1.Control/RestoreApp"
 	Control_UpgradeResource_FullMethodName            = "/slipway.v1.Control/UpgradeResource"
 	Control_ChangePassword_FullMethodName             = "/slipway.v1.Control/ChangePassword"
 	Control_PruneVolume_FullMethodName                = "/slipway.v1.Control/PruneVolume"
@@ -136,9 +133,6 @@ const (
 	Control_TryBackup_FullMethodName                  = "/slipway.v1.Control/TryBackup"
 	Control_DeleteBackup_FullMethodName               = "/slipway.v1.Control/DeleteBackup"
 	Control_ReadBackup_FullMethodName                 = "/slipway.v1.Control/ReadBackup"
-	Control_RestoreBackup_FullMethodName              = "/slipway.v1.Control/RestoreBackup"
-	Control_PrepareRestore_FullMethodName             = "/slipway.v1.Control/PrepareRestore"
-	Control_StartRestore_FullMethodName               = "/slipway.v1.Control/StartRestore"
 	Control_GetArchive_FullMethodName                 = "/slipway.v1.Control/GetArchive"
 	Control_CreateBaseBackup_FullMethodName           = "/slipway.v1.Control/CreateBaseBackup"
 	Control_FindPoint_FullMethodName                  = "/slipway.v1.Control/FindPoint"
@@ -284,7 +278,6 @@ type ControlClient interface {
 	ListTeams(ctx context.Context, in *ListTeamsRequest, opts ...grpc.CallOption) (*Documents, error)
 	PutTeam(ctx context.Context, in *PutTeamRequest, opts ...grpc.CallOption) (*Document, error)
 	RemoveTeam(ctx context.Context, in *TeamRequest, opts ...grpc.CallOption) (*Empty, error)
-	CloneApp(ctx context.Context, in *CloneAppRequest, opts ...grpc.CallOption) (*Document, error)
 	ExpireApp(ctx context.Context, in *ExpireAppRequest, opts ...grpc.CallOption) (*Empty, error)
 	GetNetwork(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error)
 	CloseNetwork(ctx context.Context, in *CloseNetworkRequest, opts ...grpc.CallOption) (*Empty, error)
@@ -314,12 +307,10 @@ type ControlClient interface {
 	MoveVolume(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Document, error)
 	BackUpVolume(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Document, error)
 	DeleteVolumeBackup(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Empty, error)
-	RestoreVolume(ctx context.Context, in *RestoreVolumeRequest, opts ...grpc.CallOption) (*Document, error)
 	ForceFailover(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Document, error)
 	ListAppBackups(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Documents, error)
 	BackUpApp(ctx context.Context, in *AppBackupRequest, opts ...grpc.CallOption) (*Document, error)
 	DeleteAppBackup(ctx context.Context, in *AppBackupRequest, opts ...grpc.CallOption) (*Empty, error)
-	RestoreApp(ctx context.Context, in *AppBackupRequest, opts ...grpc.CallOption) (*Documents, error)
 	UpgradeResource(ctx context.Context, in *UpgradeResourceRequest, opts ...grpc.CallOption) (*Document, error)
 	ChangePassword(ctx context.Context, in *ChangePasswordRequest, opts ...grpc.CallOption) (*Document, error)
 	PruneVolume(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Document, error)
@@ -393,9 +384,6 @@ type ControlClient interface {
 	TryBackup(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
 	DeleteBackup(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Empty, error)
 	ReadBackup(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[BuildChunk], error)
-	RestoreBackup(ctx context.Context, in *RestoreBackupRequest, opts ...grpc.CallOption) (*Empty, error)
-	PrepareRestore(ctx context.Context, in *RestoreBackupRequest, opts ...grpc.CallOption) (*Document, error)
-	StartRestore(ctx context.Context, in *RestoreBackupRequest, opts ...grpc.CallOption) (*Document, error)
 	GetArchive(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
 	CreateBaseBackup(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
 	FindPoint(ctx context.Context, in *PointRequest, opts ...grpc.CallOption) (*Document, error)
@@ -746,16 +734,6 @@ func (c *controlClient) RemoveTeam(ctx context.Context, in *TeamRequest, opts ..
 	return out, nil
 }
 
-func (c *controlClient) CloneApp(ctx context.Context, in *CloneAppRequest, opts ...grpc.CallOption) (*Document, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(Document)
-	err := c.cc.Invoke(ctx, Control_CloneApp_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 func (c *controlClient) ExpireApp(ctx context.Context, in *ExpireAppRequest, opts ...grpc.CallOption) (*Empty, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Empty)
@@ -1026,16 +1004,6 @@ func (c *controlClient) DeleteVolumeBackup(ctx context.Context, in *VolumeReques
 	return out, nil
 }
 
-func (c *controlClient) RestoreVolume(ctx context.Context, in *RestoreVolumeRequest, opts ...grpc.CallOption) (*Document, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(Document)
-	err := c.cc.Invoke(ctx, Control_RestoreVolume_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 func (c *controlClient) ForceFailover(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Document, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Document)
@@ -1070,16 +1038,6 @@ func (c *controlClient) DeleteAppBackup(ctx context.Context, in *AppBackupReques
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Empty)
 	err := c.cc.Invoke(ctx, Control_DeleteAppBackup_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *controlClient) RestoreApp(ctx context.Context, in *AppBackupRequest, opts ...grpc.CallOption) (*Documents, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(Documents)
-	err := c.cc.Invoke(ctx, Control_RestoreApp_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -1730,36 +1688,6 @@ func (c *controlClient) ReadBackup(ctx context.Context, in *ObjectRequest, opts 
 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Control_ReadBackupClient = grpc.ServerStreamingClient[BuildChunk]
-
-func (c *controlClient) RestoreBackup(ctx context.Context, in *RestoreBackupRequest, opts ...grpc.CallOption) (*Empty, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(Empty)
-	err := c.cc.Invoke(ctx, Control_RestoreBackup_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *controlClient) PrepareRestore(ctx context.Context, in *RestoreBackupRequest, opts ...grpc.CallOption) (*Document, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(Document)
-	err := c.cc.Invoke(ctx, Control_PrepareRestore_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *controlClient) StartRestore(ctx context.Context, in *RestoreBackupRequest, opts ...grpc.CallOption) (*Document, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(Document)
-	err := c.cc.Invoke(ctx, Control_StartRestore_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
 
 func (c *controlClient) GetArchive(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
@@ -3002,7 +2930,6 @@ type ControlServer interface {
 	ListTeams(context.Context, *ListTeamsRequest) (*Documents, error)
 	PutTeam(context.Context, *PutTeamRequest) (*Document, error)
 	RemoveTeam(context.Context, *TeamRequest) (*Empty, error)
-	CloneApp(context.Context, *CloneAppRequest) (*Document, error)
 	ExpireApp(context.Context, *ExpireAppRequest) (*Empty, error)
 	GetNetwork(context.Context, *AppRequest) (*Document, error)
 	CloseNetwork(context.Context, *CloseNetworkRequest) (*Empty, error)
@@ -3032,12 +2959,10 @@ type ControlServer interface {
 	MoveVolume(context.Context, *VolumeRequest) (*Document, error)
 	BackUpVolume(context.Context, *VolumeRequest) (*Document, error)
 	DeleteVolumeBackup(context.Context, *VolumeRequest) (*Empty, error)
-	RestoreVolume(context.Context, *RestoreVolumeRequest) (*Document, error)
 	ForceFailover(context.Context, *VolumeRequest) (*Document, error)
 	ListAppBackups(context.Context, *AppRequest) (*Documents, error)
 	BackUpApp(context.Context, *AppBackupRequest) (*Document, error)
 	DeleteAppBackup(context.Context, *AppBackupRequest) (*Empty, error)
-	RestoreApp(context.Context, *AppBackupRequest) (*Documents, error)
 	UpgradeResource(context.Context, *UpgradeResourceRequest) (*Document, error)
 	ChangePassword(context.Context, *ChangePasswordRequest) (*Document, error)
 	PruneVolume(context.Context, *VolumeRequest) (*Document, error)
@@ -3111,9 +3036,6 @@ type ControlServer interface {
 	TryBackup(context.Context, *ObjectRequest) (*Document, error)
 	DeleteBackup(context.Context, *ObjectRequest) (*Empty, error)
 	ReadBackup(*ObjectRequest, grpc.ServerStreamingServer[BuildChunk]) error
-	RestoreBackup(context.Context, *RestoreBackupRequest) (*Empty, error)
-	PrepareRestore(context.Context, *RestoreBackupRequest) (*Document, error)
-	StartRestore(context.Context, *RestoreBackupRequest) (*Document, error)
 	GetArchive(context.Context, *ObjectRequest) (*Document, error)
 	CreateBaseBackup(context.Context, *ObjectRequest) (*Document, error)
 	FindPoint(context.Context, *PointRequest) (*Document, error)
@@ -3343,9 +3265,6 @@ func (UnimplementedControlServer) PutTeam(context.Context, *PutTeamRequest) (*Do
 func (UnimplementedControlServer) RemoveTeam(context.Context, *TeamRequest) (*Empty, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveTeam not implemented")
 }
-func (UnimplementedControlServer) CloneApp(context.Context, *CloneAppRequest) (*Document, error) {
-	return nil, status.Error(codes.Unimplemented, "method CloneApp not implemented")
-}
 func (UnimplementedControlServer) ExpireApp(context.Context, *ExpireAppRequest) (*Empty, error) {
 	return nil, status.Error(codes.Unimplemented, "method ExpireApp not implemented")
 }
@@ -3427,9 +3346,6 @@ func (UnimplementedControlServer) BackUpVolume(context.Context, *VolumeRequest) 
 func (UnimplementedControlServer) DeleteVolumeBackup(context.Context, *VolumeRequest) (*Empty, error) {
 	return nil, status.Error(codes.Unimplemented, "method DeleteVolumeBackup not implemented")
 }
-func (UnimplementedControlServer) RestoreVolume(context.Context, *RestoreVolumeRequest) (*Document, error) {
-	return nil, status.Error(codes.Unimplemented, "method RestoreVolume not implemented")
-}
 func (UnimplementedControlServer) ForceFailover(context.Context, *VolumeRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method ForceFailover not implemented")
 }
@@ -3441,9 +3357,6 @@ func (UnimplementedControlServer) BackUpApp(context.Context, *AppBackupRequest) 
 }
 func (UnimplementedControlServer) DeleteAppBackup(context.Context, *AppBackupRequest) (*Empty, error) {
 	return nil, status.Error(codes.Unimplemented, "method DeleteAppBackup not implemented")
-}
-func (UnimplementedControlServer) RestoreApp(context.Context, *AppBackupRequest) (*Documents, error) {
-	return nil, status.Error(codes.Unimplemented, "method RestoreApp not implemented")
 }
 func (UnimplementedControlServer) UpgradeResource(context.Context, *UpgradeResourceRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method UpgradeResource not implemented")
@@ -3624,15 +3537,6 @@ func (UnimplementedControlServer) DeleteBackup(context.Context, *ObjectRequest) 
 }
 func (UnimplementedControlServer) ReadBackup(*ObjectRequest, grpc.ServerStreamingServer[BuildChunk]) error {
 	return status.Error(codes.Unimplemented, "method ReadBackup not implemented")
-}
-func (UnimplementedControlServer) RestoreBackup(context.Context, *RestoreBackupRequest) (*Empty, error) {
-	return nil, status.Error(codes.Unimplemented, "method RestoreBackup not implemented")
-}
-func (UnimplementedControlServer) PrepareRestore(context.Context, *RestoreBackupRequest) (*Document, error) {
-	return nil, status.Error(codes.Unimplemented, "method PrepareRestore not implemented")
-}
-func (UnimplementedControlServer) StartRestore(context.Context, *RestoreBackupRequest) (*Document, error) {
-	return nil, status.Error(codes.Unimplemented, "method StartRestore not implemented")
 }
 func (UnimplementedControlServer) GetArchive(context.Context, *ObjectRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetArchive not implemented")
@@ -4293,24 +4197,6 @@ func _Control_RemoveTeam_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
-func _Control_CloneApp_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(CloneAppRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(ControlServer).CloneApp(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: Control_CloneApp_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ControlServer).CloneApp(ctx, req.(*CloneAppRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 func _Control_ExpireApp_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ExpireAppRequest)
 	if err := dec(in); err != nil {
@@ -4797,24 +4683,6 @@ func _Control_DeleteVolumeBackup_Handler(srv interface{}, ctx context.Context, d
 	return interceptor(ctx, in, info, handler)
 }
 
-func _Control_RestoreVolume_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(RestoreVolumeRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(ControlServer).RestoreVolume(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: Control_RestoreVolume_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ControlServer).RestoreVolume(ctx, req.(*RestoreVolumeRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 func _Control_ForceFailover_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(VolumeRequest)
 	if err := dec(in); err != nil {
@@ -4883,24 +4751,6 @@ func _Control_DeleteAppBackup_Handler(srv interface{}, ctx context.Context, dec 
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ControlServer).DeleteAppBackup(ctx, req.(*AppBackupRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _Control_RestoreApp_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(AppBackupRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(ControlServer).RestoreApp(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: Control_RestoreApp_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ControlServer).RestoreApp(ctx, req.(*AppBackupRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -5923,60 +5773,6 @@ func _Control_ReadBackup_Handler(srv interface{}, stream grpc.ServerStream) erro
 
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Control_ReadBackupServer = grpc.ServerStreamingServer[BuildChunk]
-
-func _Control_RestoreBackup_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(RestoreBackupRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(ControlServer).RestoreBackup(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: Control_RestoreBackup_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ControlServer).RestoreBackup(ctx, req.(*RestoreBackupRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _Control_PrepareRestore_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(RestoreBackupRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(ControlServer).PrepareRestore(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: Control_PrepareRestore_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ControlServer).PrepareRestore(ctx, req.(*RestoreBackupRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _Control_StartRestore_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(RestoreBackupRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(ControlServer).StartRestore(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: Control_StartRestore_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ControlServer).StartRestore(ctx, req.(*RestoreBackupRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
 
 func _Control_GetArchive_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ObjectRequest)
@@ -8141,10 +7937,6 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _Control_RemoveTeam_Handler,
 		},
 		{
-			MethodName: "CloneApp",
-			Handler:    _Control_CloneApp_Handler,
-		},
-		{
 			MethodName: "ExpireApp",
 			Handler:    _Control_ExpireApp_Handler,
 		},
@@ -8253,10 +8045,6 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _Control_DeleteVolumeBackup_Handler,
 		},
 		{
-			MethodName: "RestoreVolume",
-			Handler:    _Control_RestoreVolume_Handler,
-		},
-		{
 			MethodName: "ForceFailover",
 			Handler:    _Control_ForceFailover_Handler,
 		},
@@ -8271,10 +8059,6 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "DeleteAppBackup",
 			Handler:    _Control_DeleteAppBackup_Handler,
-		},
-		{
-			MethodName: "RestoreApp",
-			Handler:    _Control_RestoreApp_Handler,
 		},
 		{
 			MethodName: "UpgradeResource",
@@ -8487,18 +8271,6 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "DeleteBackup",
 			Handler:    _Control_DeleteBackup_Handler,
-		},
-		{
-			MethodName: "RestoreBackup",
-			Handler:    _Control_RestoreBackup_Handler,
-		},
-		{
-			MethodName: "PrepareRestore",
-			Handler:    _Control_PrepareRestore_Handler,
-		},
-		{
-			MethodName: "StartRestore",
-			Handler:    _Control_StartRestore_Handler,
 		},
 		{
 			MethodName: "GetArchive",

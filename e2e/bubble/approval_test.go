@@ -485,7 +485,7 @@ var appEntrances = []approvalEntrance{
 		_, _ = g.dev.StartApp(g.ctx, production) // it must not deploy the newest release, whatever it answers
 		g.unchanged()
 	}},
-	{"bringing another app to its name", "CreateApp CloneApp UndeleteApp RenameApp", func(g *gated) {
+	{"bringing another app to its name", "CreateApp BeginClone UndeleteApp RenameApp", func(g *gated) {
 		g.builds(g.dev, production, edition(4), true)
 		g.remove(production)
 		g.must(g.CreateApp(g.ctx, production))
@@ -494,7 +494,7 @@ var appEntrances = []approvalEntrance{
 		taken := g.fails(api.CodeConflict, string(production))
 		taken(g.dev.CreateApp(g.ctx, production))
 		taken(g.dev.UndeleteApp(g.ctx, string(production)))
-		taken(g.dev.CloneApp(g.ctx, "staging", production, time.Time{}))
+		taken(g.dev.BeginClone(g.ctx, api.CloneRequest{Origin: "staging", Name: production}))
 		taken(g.dev.RenameApp(g.ctx, "staging", production))
 		g.unchanged()
 	}},
@@ -505,15 +505,14 @@ var approvalExcuses = map[string]string{
 	"it stores a file, which only a build can use":                        "UploadSource",
 	"it continues or takes back a deployment that has passed the gates":   "CancelDeployment ContinueDeployment",
 	"it is refused while an app uses the value":                           "RemoveSharedVariable",
-	"it creates a new app, as CloneApp does, and its origin is only read": "BeginClone",
 	"it deploys the running code again, with its database somewhere else": "MoveResource",
 	"it changes how requests reach the running code": "MoveDomain AddDomains RemoveDomains UseCertificate PauseApp " +
 		"ResumeApp",
 	"it starts or stops processes, which gates do not control, and deploys no other release": "Scale Restart Run " +
 		"Session StopProcess SetTimer RunTimer RunJob CancelJob RetryJob",
-	"it works on data, which gates do not control": "GiveUpVolume RevertVolume MoveVolume BackUpVolume RestoreVolume " +
-		"PruneVolume BackUpApp RestoreApp UpgradeResource ChangePassword BeginRestore CancelOperation CreateBackup " +
-		"TryBackup RestoreBackup PrepareRestore StartRestore CreateBaseBackup StartPointRestore",
+	"it works on data, which gates do not control": "GiveUpVolume RevertVolume MoveVolume BackUpVolume " +
+		"PruneVolume BackUpApp UpgradeResource ChangePassword BeginRestore CancelOperation CreateBackup " +
+		"TryBackup CreateBaseBackup StartPointRestore",
 	"it is about alerts": "PutChannel RemoveChannel TestChannel Silence",
 }
 

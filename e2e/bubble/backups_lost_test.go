@@ -44,7 +44,7 @@ func TestABackupWithoutItsFilesIsNotProved(t *testing.T) {
 			s.must(nil, os.Remove(pack))
 		}
 		// Otherwise the vault would notice in its daily check.
-		if _, err := s.restoreVolume("shop", client.VolumeRestore{Volume: s.data("shop", false).ID}); err == nil {
+		if _, err := s.restoreVolume("shop", client.RestoreRequest{Volume: s.data("shop", false).ID}); err == nil {
 			t.Fatal("a volume was restored without its files")
 		}
 		wait(2 * time.Minute)

@@ -70,9 +70,9 @@ func TestCurrentImageAtEveryEntrance(t *testing.T) {
 var storedImages = map[string]string{
 	"StartApp UndeleteApp PutSharedVariable PromoteRehearsed PromoteResources Session RunTimer RetryJob": "it runs the " +
 		"digests of a stored build",
-	"PromoteFrom ApproveProposal BeginClone": "it copies or deploys the digests of a stored build",
-	"ImportBuild":                            "the archive has the images",
-	"MoveResource":                           "its build keeps the images, as that of a manifest change does",
+	"PromoteFrom ApproveProposal": "it copies or deploys the digests of a stored build",
+	"ImportBuild":                 "the archive has the images",
+	"MoveResource":                "its build keeps the images, as that of a manifest change does",
 }
 
 // checkImageCalls fails if a call is neither exercised nor excused. Only a build looks up a tag, so a call is excused if
@@ -343,7 +343,7 @@ func keepingEntrances() []imageEntrance {
 	command := func(line string) func(*pullingRack, int) { return func(x *pullingRack, _ int) { x.types(line) } }
 	return []imageEntrance{
 		{name: "manifest change", keeps: true, prepare: deploysTheImage, enter: command("slipway volumes add /data -a shop")},
-		{name: "clone", calls: "CloneApp", keeps: true, prepare: func(x *pullingRack) {
+		{name: "clone", calls: "BeginClone", keeps: true, prepare: func(x *pullingRack) {
 			x.must(x.CreateApp(x.ctx, "shop"))
 			x.deployImages("shop", taggedApp, "web") // a clone needs images in the real registry
 		},

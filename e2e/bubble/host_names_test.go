@@ -295,9 +295,6 @@ func nameEntrances() []hostEntrance {
 		{"RenameApp", redNames, func(b *rival, name string) error {
 			return errorOf(b.RenameApp(b.ctx, "past", api.AppName(name)))
 		}},
-		{"CloneApp", redNames, func(b *rival, name string) error {
-			return errorOf(b.CloneApp(b.ctx, "past", api.AppName(name), time.Time{}))
-		}},
 		{"BeginClone", redNames, func(b *rival, name string) error {
 			return errorOf(b.BeginClone(b.ctx, api.CloneRequest{Origin: "past", Name: api.AppName(name)}))
 		}},

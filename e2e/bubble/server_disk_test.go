@@ -143,7 +143,7 @@ func TestAFillingServerGivesUpTheLeastValuableDataFirst(t *testing.T) {
 		back, err := d.Rollback(d.ctx, "staging", "v4")
 		d.must(nil, err)
 		succeeded(d.rack, d.end("staging", back.ID))
-		d.must(d.restoreVolume("shop", client.VolumeRestore{Volume: d.volume().ID}))
+		d.must(d.restoreVolume("shop", client.RestoreRequest{Volume: d.volume().ID}))
 	})
 }
 
@@ -174,7 +174,7 @@ func TestFreeingDisksRemovesOnlyWhatWasShown(t *testing.T) {
 	onServerDisk(t, []string{"n1"}, func(d *serverDisk) {
 		d.backUpShop(2)
 		replaced := d.dataOf(d.volume())
-		d.must(d.restoreVolume("shop", client.VolumeRestore{Volume: d.volume().ID}))
+		d.must(d.restoreVolume("shop", client.RestoreRequest{Volume: d.volume().ID}))
 		current := d.dataOf(d.volume())
 		show := func() []api.DeletedData {
 			report, err := d.Disks(d.ctx, false)

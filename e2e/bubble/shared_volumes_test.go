@@ -94,16 +94,16 @@ func TestSharedVolumesAreRestoredAndMovedTogether(t *testing.T) {
 		r.put(v, "data/a", "second")
 		r.put(v, "spool/a", "second")
 
-		_, err := r.restoreVolume("shop", client.VolumeRestore{Volume: v.ID, Backup: b.ID, Path: "/data/a"})
+		_, err := r.restoreVolume("shop", client.RestoreRequest{Volume: v.ID, Backup: b.ID, Path: "/data/a"})
 		says(t, err, "data:/a or spool:/a")
 		before := r.processes("shop")
-		r.must(r.restoreVolume("shop", client.VolumeRestore{Volume: v.ID, Backup: b.ID, Path: "/in/a"}))
+		r.must(r.restoreVolume("shop", client.RestoreRequest{Volume: v.ID, Backup: b.ID, Path: "/in/a"}))
 		r.replaced(before)
 		r.has(v, "data/a", "first")
 		r.has(v, "spool/a", "second")
 
 		before = r.processes("shop")
-		r.must(r.restoreVolume("shop", client.VolumeRestore{Volume: v.ID, Backup: b.ID}))
+		r.must(r.restoreVolume("shop", client.RestoreRequest{Volume: v.ID, Backup: b.ID}))
 		r.replaced(before)
 		v = r.together("shop", 4)
 		r.has(v, "spool/a", "first")
@@ -158,7 +158,7 @@ func TestASharedVolumeOutlivesItsServices(t *testing.T) {
 		r.has(r.together("shop", 1), "data/a", "precious")
 
 		succeeded(r, r.deploy("other", services("data: {}", "own:"+data)))
-		r.must(r.restoreVolume("other", client.VolumeRestore{From: "shop", Volume: r.volume().ID}))
+		r.must(r.restoreVolume("other", client.RestoreRequest{From: "shop", Volume: r.volume().ID}))
 		r.has(r.together("other", 1), "data/a", "precious")
 
 		r.remove("shop")
@@ -232,7 +232,7 @@ func TestARestoreLeavesAServiceThatDroppedTheVolume(t *testing.T) {
 		b := r.backUpVolume(v)
 		r.put(v, "data/a", "second")
 		web, worker := r.newest("shop", "web"), r.newest("shop", "worker")
-		r.must(r.restoreVolume("shop", client.VolumeRestore{Volume: v.ID, Backup: b.ID}))
+		r.must(r.restoreVolume("shop", client.RestoreRequest{Volume: v.ID, Backup: b.ID}))
 		r.has(r.volume(), "data/a", "first")
 		r.replaced([]api.ProcessInfo{worker})
 		if !slices.ContainsFunc(r.processes("shop"), func(p api.ProcessInfo) bool { return p.ID == web.ID && p.Ready }) {

@@ -3,12 +3,14 @@ package bubble
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/raftstore/state"
 )
 
 // dataOf returns the directory of the volume "data" in the generation in use.
@@ -56,18 +58,26 @@ func (r *rack) backUpVolume(v api.VolumeStatus) api.VolumeBackup {
 }
 
 // restoreVolume waits for the end of a restore, and for a ready copy if it succeeded.
-func (r *rack) restoreVolume(app api.AppName, what client.VolumeRestore) (v api.VolumeStatus, failed error) {
+func (r *rack) restoreVolume(app api.AppName, what client.RestoreRequest) (v api.VolumeStatus, failed error) {
 	r.t.Helper()
-	begun, err := r.RestoreVolume(r.ctx, app, what)
+	op, err := r.BeginRestore(r.ctx, app, what)
 	if err != nil {
 		return v, err
 	}
-	r.await("end of the restore", 20*time.Minute, func() (done bool) {
-		v = r.record(app, begun.ID)
-		done, failed = v.AwaitRestore(begun.Restore.Into.Number, v.Ready || v.Idle, time.Now())
-		return !done
+	r.await("end of the restore", 20*time.Minute, func() bool {
+		op, err = r.Operation(r.ctx, app, op.ID)
+		r.must(op, err)
+		return op.Status.Ended()
 	})
-	return v, failed
+	all, err := r.VolumeRecords(r.ctx, app)
+	r.must(all, err)
+	i := slices.IndexFunc(all, func(v api.VolumeStatus) bool {
+		return v.Restore != nil && state.RestoreID(&v.VolumeRecord) == op.ID
+	})
+	if i < 0 {
+		r.t.Fatalf("no volume has restore %s: %+v", op.ID, all)
+	}
+	return all[i], op.Err()
 }
 
 // inVault returns the files of the backups of volumes that the server has, of a kind.
@@ -104,7 +114,7 @@ func TestALostVolumeComesBackFromTheNight(t *testing.T) {
 		home.powerOff()
 		r.advises("slipway nodes remove " + home.name + "; then: slipway backups restore web -a shop")
 		r.must(nil, r.RemoveNode(r.ctx, home.name))
-		v, err := r.restoreVolume("shop", client.VolumeRestore{Volume: first.ID})
+		v, err := r.restoreVolume("shop", client.RestoreRequest{Volume: first.ID})
 		if err != nil || !v.Ready || v.Current.NodeName == home.name {
 			t.Fatalf("%+v, %v", v, err)
 		}
@@ -114,7 +124,7 @@ func TestALostVolumeComesBackFromTheNight(t *testing.T) {
 		}
 
 		succeeded(r, r.deploy("copy", bare(0, volume)))
-		v, err = r.restoreVolume("copy", client.VolumeRestore{From: "shop", Volume: first.ID})
+		v, err = r.restoreVolume("copy", client.RestoreRequest{From: "shop", Volume: first.ID})
 		r.must(nil, err)
 		succeeded(r, r.deploy("copy", bare(1, volume)))
 		if v = r.record("copy", v.ID); !v.Ready || v.Current.Backup == "" {
@@ -146,18 +156,18 @@ func TestOnePathIsRestored(t *testing.T) {
 			"/data/nothing": "does not have that path", "/etc/passwd": "is in no volume", "/data/../etc": "is in no volume",
 			"/data/linked/a": "is a file or a link now",
 		} {
-			_, err := r.restoreVolume("shop", client.VolumeRestore{Volume: v.ID, Path: path})
+			_, err := r.restoreVolume("shop", client.RestoreRequest{Volume: v.ID, Path: path})
 			says(t, err, want)
 		}
 		if exists(outside+"/a") || r.processes("shop")[0].ID != before {
 			t.Errorf("a failed restore has written outside: %v, or stopped the service", exists(outside+"/a"))
 		}
 		for _, path := range []string{"/data/db", "/data/deep/er/c", "/data/deep/er/a"} {
-			r.must(r.restoreVolume("shop", client.VolumeRestore{Volume: v.ID, Path: path}))
+			r.must(r.restoreVolume("shop", client.RestoreRequest{Volume: v.ID, Path: path}))
 		}
 		r.reads(r.volume(), "db", "old", "db-wal", "old", "db-journal", "", "other", "new", "deep/er/a", "old", "deep/er/b", "",
 			"deep/er/c", "old")
-		r.must(r.restoreVolume("shop", client.VolumeRestore{Volume: v.ID, Path: "/data/"}))
+		r.must(r.restoreVolume("shop", client.RestoreRequest{Volume: v.ID, Path: "/data/"}))
 		r.reads(r.volume(), "other", "old", "linked/a", "old")
 	})
 }
@@ -176,7 +186,7 @@ func TestADamagedPackIsFoundAndHealed(t *testing.T) {
 		r.must(nil, err)
 		sealed[len(sealed)-1] ^= 1
 		r.must(nil, os.WriteFile(pack, sealed, 0o600))
-		_, err = r.restoreVolume("shop", client.VolumeRestore{Volume: v.ID, Backup: good.ID})
+		_, err = r.restoreVolume("shop", client.RestoreRequest{Volume: v.ID, Backup: good.ID})
 		says(t, err, "the data of web has not changed")
 		if _, err := os.Stat(pack); err != nil { // the vault has put it aside, so the next backup would know
 			r.must(nil, os.WriteFile(pack, sealed, 0o600))
@@ -186,12 +196,12 @@ func TestADamagedPackIsFoundAndHealed(t *testing.T) {
 		if bad.Status != api.BackupDamaged || err != nil || len(troubles) != 1 || troubles[0].State != "damaged" {
 			t.Fatalf("backup %+v, troubles %+v, %v", bad, troubles, err)
 		}
-		_, err = r.restoreVolume("shop", client.VolumeRestore{Volume: v.ID, Backup: bad.ID})
+		_, err = r.restoreVolume("shop", client.RestoreRequest{Volume: v.ID, Backup: bad.ID})
 		says(t, err, "is damaged")
 		if b := r.backUpVolume(v); b.Status != api.BackupProved {
 			t.Fatalf("the next backup: %+v", b)
 		}
-		v, err = r.restoreVolume("shop", client.VolumeRestore{Volume: v.ID})
+		v, err = r.restoreVolume("shop", client.RestoreRequest{Volume: v.ID})
 		r.must(nil, err)
 		r.reads(v, "a", "precious")
 	})
@@ -208,7 +218,7 @@ func TestEachCopyHasItsOwnBackup(t *testing.T) {
 			r.backUpVolume(v)
 			r.write(v, "a", "new")
 		}
-		second, err := r.restoreVolume("shop", client.VolumeRestore{Volume: all[1].ID})
+		second, err := r.restoreVolume("shop", client.RestoreRequest{Volume: all[1].ID})
 		r.must(nil, err)
 		r.reads(second, "a", "old data@2")
 		if first := r.record("shop", all[0].ID); !first.Ready || first.Current.Number != 1 {

@@ -46,7 +46,6 @@ var (
 	ListTeams      = many[pb.ListTeamsRequest, api.TeamInfo]("ListTeams", read, reads)
 	PutTeam        = one[pb.PutTeamRequest, api.TeamInfo]("PutTeam", admin, setting)
 	RemoveTeam     = done[pb.TeamRequest]("RemoveTeam", admin, setting)
-	CloneApp       = one[pb.CloneAppRequest, api.BuildInfo]("CloneApp", create, begins(api.OpClone))
 	ExpireApp      = done[pb.ExpireAppRequest]("ExpireApp", deploy, setting)
 	GetNetwork     = one[pb.AppRequest, api.Network]("GetNetwork", readAll, reads)
 	CloseNetwork   = done[pb.CloseNetworkRequest]("CloseNetwork", admin, setting)
@@ -79,12 +78,10 @@ var (
 	MoveVolume         = one[pb.VolumeRequest, api.VolumeRecord]("MoveVolume", deploy, begins(api.OpMove))
 	BackUpVolume       = one[pb.VolumeRequest, api.VolumeBackup]("BackUpVolume", deploy, begins(api.OpBackup))
 	DeleteVolumeBackup = done[pb.VolumeRequest]("DeleteVolumeBackup", govern, deletes)
-	RestoreVolume      = one[pb.RestoreVolumeRequest, api.VolumeRecord]("RestoreVolume", deploy, begins(api.OpRestore))
 	ForceFailover      = one[pb.VolumeRequest, api.VolumeRecord]("ForceFailover", govern, begins(api.OpSwitch))
 	ListAppBackups     = many[pb.AppRequest, api.AppBackup]("ListAppBackups", read, reads)
 	BackUpApp          = one[pb.AppBackupRequest, api.AppBackup]("BackUpApp", deploy, begins(api.OpBackup))
 	DeleteAppBackup    = done[pb.AppBackupRequest]("DeleteAppBackup", govern, deletes)
-	RestoreApp         = many[pb.AppBackupRequest, api.VolumeRecord]("RestoreApp", deploy, begins(api.OpRestore))
 	UpgradeResource    = one[pb.UpgradeResourceRequest, api.VolumeRecord]("UpgradeResource", deploy,
 		begins(api.OpUpgrade))
 	ChangePassword = one[pb.ChangePasswordRequest, api.VolumeRecord]("ChangePassword", deploy,
@@ -185,9 +182,6 @@ var (
 	TryBackup        = one[pb.ObjectRequest, api.Backup]("TryBackup", deploy, begins(api.OpBackup))
 	DeleteBackup     = done[pb.ObjectRequest]("DeleteBackup", govern, deletes)
 	ReadBackup       = stream[pb.ObjectRequest, pb.BuildChunk]("ReadBackup", deploy, reads)
-	RestoreBackup    = done[pb.RestoreBackupRequest]("RestoreBackup", deploy, begins(api.OpRestore))
-	PrepareRestore   = one[pb.RestoreBackupRequest, api.Backup]("PrepareRestore", deploy, begins(api.OpBackup))
-	StartRestore     = one[pb.RestoreBackupRequest, api.VolumeRecord]("StartRestore", deploy, begins(api.OpRestore))
 	GetArchive       = one[pb.ObjectRequest, api.Archive]("GetArchive", read, reads)
 	CreateBaseBackup = one[pb.ObjectRequest, api.BaseBackup]("CreateBaseBackup", deploy,
 		none("it only reads the database, and the archive takes another one if it is interrupted"))

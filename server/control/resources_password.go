@@ -80,7 +80,7 @@ func (s *Server) passwordCommand(
 		return nil, api.Errorf(api.CodeConflict,
 			"%s does not have two passwords now, so there is nothing to %s; see: slipway resources info %s -a %s", r.Name(), step,
 			r.Name(), r.App)
-	case step == "" && !serves(v, r.Key(), 0):
+	case step == "" && !serves(v, r.Key()):
 		return nil, api.Errorf(api.CodeConflict, "resource %s does not run, and keeps its password; see: slipway why %s -a %s",
 			r.Name(), r.Service, r.App)
 	}

@@ -20,7 +20,6 @@ type (
 		ID          string             `json:"operationId"`
 		Description string             `json:"description"`
 		Tags        []string           `json:"tags"`
-		Deprecated  bool               `json:"deprecated,omitempty"`
 		Role        string             `json:"x-role,omitempty"`
 		Security    []struct{}         `json:"security,omitzero"`
 		Parameters  []parameter        `json:"parameters"`
@@ -61,9 +60,6 @@ func (all *schemas) operation(c *calls.Call, tag string) operation {
 	}
 	if c.Right == calls.Anyone {
 		o.Security = []struct{}{}
-	}
-	if successor := successors[c]; successor != nil {
-		o.Deprecated, o.Description = true, fmt.Sprintf("Use %s instead. %s", successor.Name, o.Description)
 	}
 	request := c.Method().Input()
 	if c.Request == reflect.TypeFor[pb.Frame]() {

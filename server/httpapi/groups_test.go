@@ -20,16 +20,6 @@ var everyday = []*calls.Call{
 	calls.GetOperation.Call, calls.ListTroubles.Call, calls.Events.Call,
 }
 
-// successors has the call to use instead of each deprecated one.
-var successors = map[*calls.Call]*calls.Call{
-	calls.CloneApp.Call:       calls.BeginClone.Call,
-	calls.PrepareRestore.Call: calls.BeginRestore.Call,
-	calls.StartRestore.Call:   calls.BeginRestore.Call,
-	calls.RestoreBackup.Call:  calls.BeginRestore.Call,
-	calls.RestoreVolume.Call:  calls.BeginRestore.Call,
-	calls.RestoreApp.Call:     calls.BeginRestore.Call,
-}
-
 // group is a tag of the description, with its calls.
 type group struct {
 	Name  string `json:"name"`
@@ -38,7 +28,7 @@ type group struct {
 
 var tableSection = regexp.MustCompile(`(?m)^// (.+)\.\nvar \(\n((?s).*?)^\)`)
 
-// groups puts each call into one group: the everyday calls, its section of the table, or the deprecated calls.
+// groups puts each call into one group: the everyday calls, or its section of the table.
 func groups(t *testing.T) []group {
 	table, err := os.ReadFile("../calls/table.go")
 	if err != nil {
@@ -51,7 +41,6 @@ func groups(t *testing.T) []group {
 		left = slices.DeleteFunc(left, belongs)
 		return g
 	}
-	deprecated := take("Deprecated", func(c *calls.Call) bool { return successors[c] != nil })
 	for _, section := range tableSection.FindAllStringSubmatch(string(table), -1) {
 		g := take(section[1], func(c *calls.Call) bool { return strings.Contains(section[2], `"`+c.Name+`"`) })
 		if len(g.calls) > 0 {
@@ -61,5 +50,5 @@ func groups(t *testing.T) []group {
 	for _, c := range left {
 		t.Errorf("%s is in no section of table.go that has a heading", c.Name)
 	}
-	return append(all, deprecated)
+	return all
 }
