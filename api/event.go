@@ -151,7 +151,7 @@ type LogQuery struct {
 	Near int `json:"near,omitempty"`
 	// Last limits the lines that match to this many of each log, the newest. 0 means all.
 	Last int `json:"last,omitempty"`
-	// Exact asks for LogLine.Bytes and LogLine.End. It has no effect with Filter, or on machines before version 0.4.
+	// Exact asks for LogLine.Bytes and LogLine.End. It has no effect with Filter.
 	Exact bool `json:"exact,omitempty"`
 	// Kept asks for a LogsKept instead of lines.
 	Kept bool `json:"kept,omitempty"`

@@ -83,8 +83,8 @@ type ResourceUsage struct {
 	Connections    int `json:"connections"`
 	ConnectionsMax int `json:"connections_max"`
 	// Poolers and DataMemory are the limits that apps reach before ConnectionsMax and MemoryMax; see Activity.
-	Poolers    *[]PoolerUsage `json:"poolers,omitempty"`
-	DataMemory *DataMemory    `json:"data_memory,omitempty"`
+	Poolers    []PoolerUsage `json:"poolers,omitempty"`
+	DataMemory *DataMemory   `json:"data_memory,omitempty"`
 	// Problem says why a part is not known.
 	Problem string `json:"problem,omitempty"`
 }

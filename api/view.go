@@ -40,7 +40,7 @@ type AppInfo struct {
 	Team TeamName `json:"team,omitempty"`
 	// Role is that of the caller for this app. Only GetApp has it, and only for a token with several roles.
 	Role string `json:"role,omitempty"`
-	// ReleaseNumber is the number of Release: 4 for v4. Racks before 0.3 leave it out.
+	// ReleaseNumber is the number of Release: 4 for v4.
 	ReleaseNumber int `json:"release_number,omitempty"`
 	// Down are the services of a running app that should have copies, but of which none is ready or about to be.
 	Down Texts `json:"down,omitzero"`
@@ -129,7 +129,7 @@ type ProcessInfo struct {
 	Command  string    `json:"command"`
 	Addr     string    `json:"addr,omitempty"`
 	Exit     *int      `json:"exit,omitempty"`
-	// ReleaseNumber is the number of Release: 4 for v4. Racks before 0.3 leave it out.
+	// ReleaseNumber is the number of Release: 4 for v4.
 	ReleaseNumber int `json:"release_number,omitempty"`
 	// OOM means that the kernel ended the process because of its memory limit.
 	OOM     bool   `json:"oom,omitempty"`

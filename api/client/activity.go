@@ -61,9 +61,7 @@ func (c *Client) addInnerLimits(ctx context.Context, app api.AppName, r api.Reso
 		return nil
 	}
 	a, err := c.Activity(ctx, app, r)
-	if len(a.Poolers) > 0 {
-		u.Poolers = &a.Poolers // a slice would make the released type incomparable
-	}
+	u.Poolers = a.Poolers
 	u.DataMemory = a.DataMemory
 	return err
 }

@@ -32,9 +32,6 @@ func NewWebhookSecret() string {
 
 // PutChannel adds a channel. It replaces the one with the same name, whose waiting messages go to the new target.
 func (c *Client) PutChannel(ctx context.Context, n NewChannel) (api.Channel, error) {
-	if err := c.checkCompany(ctx, n.Team != ""); err != nil {
-		return api.Channel{}, err
-	}
 	return one[api.Channel](c.rpc.PutChannel(ctx, &pb.PutChannelRequest{
 		App: string(n.App), Team: string(n.Team), Name: n.Name, Target: pb.Marshal(n.Target), Deployments: n.Deployments,
 		RequestId: requestID(),

@@ -75,11 +75,6 @@ type Build struct {
 
 // CreateBuild starts a build.
 func (c *Client) CreateBuild(ctx context.Context, app api.AppName, b Build) (api.BuildInfo, error) {
-	if b.Options.Rehearse {
-		if err := c.checkRehearses(ctx); err != nil {
-			return api.BuildInfo{}, err
-		}
-	}
 	var held []byte
 	if b.Held != nil {
 		held = pb.Marshal(b.Held)

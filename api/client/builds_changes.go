@@ -22,7 +22,7 @@ func (c *Client) UploadChanges(
 	if err != nil {
 		return "", 0, pb.FromError(err)
 	}
-	if base.GetBase() == "" { // also the answer of an older server
+	if base.GetBase() == "" {
 		digest, err = c.UploadSource(ctx, app, r)
 		return digest, 0, err
 	}
@@ -43,7 +43,7 @@ func (c *Client) UploadChanges(
 	if err != nil {
 		return "", 0, pb.FromError(err)
 	}
-	// An older server has stored the chunks alone, and the base may be damaged.
+	// The base may be damaged.
 	if digest = fmt.Sprintf("sha256:%x", whole.Sum(nil)); digest != reply.GetDigest() {
 		return "", 0, api.Errorf(api.CodeConflict,
 			"the rack has put together another source than %s from its changes; upload all of it", digest)

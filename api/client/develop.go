@@ -27,7 +27,7 @@ type DevelopOptions struct {
 	// Created means that the app was created for the session.
 	Created bool
 	// SyncsRuns means that the caller syncs files into each one-off with ProcessInfo.AwaitsFiles, and then lets its
-	// command start. A rack before version 0.6 has no such one-offs.
+	// command start.
 	SyncsRuns bool
 }
 

@@ -3,9 +3,6 @@ package client
 import (
 	"context"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"slipway/api"
 	"slipway/api/pb"
 )
@@ -16,14 +13,9 @@ func (c *Client) Domains(ctx context.Context, app api.AppName) ([]api.Domain, er
 	return many[api.Domain](c.rpc.ListDomains(ctx, &pb.AppRequest{App: string(app)}))
 }
 
-// CheckDomains is like Domains, and looks up where the host names lead and which certificates they have. A server of an
-// older version does not look them up.
+// CheckDomains is like Domains, and looks up where the host names lead and which certificates they have.
 func (c *Client) CheckDomains(ctx context.Context, app api.AppName) ([]api.Domain, error) {
-	docs, err := c.rpc.CheckDomains(ctx, &pb.AppRequest{App: string(app)})
-	if status.Code(err) == codes.Unimplemented {
-		return c.Domains(ctx, app)
-	}
-	return many[api.Domain](docs, err)
+	return many[api.Domain](c.rpc.CheckDomains(ctx, &pb.AppRequest{App: string(app)}))
 }
 
 // MoveDomain moves a host name to another app, which gets it as soon as it has an active release that asks for it.

@@ -40,13 +40,6 @@ func (c *Client) ConnectGit(ctx context.Context, app api.AppName, s api.GitSetti
 func (c *Client) ConnectGitWithToken(
 	ctx context.Context, app api.AppName, s api.GitSettings, token string,
 ) (api.GitInfo, error) {
-	const tokenFormat = 15
-	if err := c.checkFormat(ctx, token != "", tokenFormat); err != nil {
-		return api.GitInfo{}, err
-	}
-	if err := c.checkCompany(ctx, s.Tag != "" || len(s.Ignore) > 0); err != nil {
-		return api.GitInfo{}, err
-	}
 	return one[api.GitInfo](c.rpc.ConnectGit(ctx,
 		&pb.ConnectGitRequest{App: string(app), Settings: pb.Marshal(s), Token: token, RequestId: requestID()}))
 }
@@ -85,9 +78,6 @@ func (c *Client) DeployPull(ctx context.Context, app api.AppName, pull int) (api
 func (c *Client) EnablePreviews(
 	ctx context.Context, app api.AppName, s api.PreviewSettings, set map[string]string, unset []string,
 ) error {
-	if err := c.checkCompany(ctx, s.Visitors == api.VisitorsLogin || s.Label != "" || len(s.Forks) > 0); err != nil {
-		return err
-	}
 	return done(c.rpc.SetPreviews(ctx, &pb.SetPreviewsRequest{
 		App: string(app), Settings: pb.Marshal(s), Set: set, Unset: unset, RequestId: requestID(),
 	}))

@@ -24,7 +24,7 @@ func (c *Client) Import(ctx context.Context, app api.AppName, name api.ResourceN
 }
 
 // BeginImport uploads a dump, and returns the operation that imports it. Without Replace, the dump is loaded into the
-// running database. The operation is then done already, and has no ID, except in a rack of version 0.5.
+// running database. The operation is then done already, and has no ID.
 func (c *Client) BeginImport(
 	ctx context.Context, app api.AppName, name api.ResourceName, options api.ImportOptions, dump io.Reader,
 ) (api.Operation, error) {
@@ -32,19 +32,11 @@ func (c *Client) BeginImport(
 	if err != nil {
 		return api.Operation{}, err
 	}
-	inRack := r.Service != "" && r.AWS == ""
-	if inRack && len(r.Import) > 0 {
-		op, err := c.uploadDump(ctx, app, r.Service, options, dump)
-		if !api.HasReason(err, api.ReasonTooOld) {
-			return op, err
-		}
-	}
 	switch {
+	case r.Service != "" && r.AWS == "" && len(r.Import) > 0:
+		return c.uploadDump(ctx, app, r.Service, options, dump)
 	case !options.Replace || len(r.Import) == 0:
 		err = c.converse(ctx, app, r, "import", r.Import, Streams{In: dump})
-	case inRack:
-		err = api.Errorf(api.CodeConflict, "--replace needs a rack of version 0.5; upgrade it first: slipway rack upgrade").
-			Because(api.ReasonTooOld)
 	default:
 		err = api.Errorf(api.CodeInvalid, "resource %s is at AWS, and --replace works only in the rack; "+
 			"drop its tables in `slipway resources console`, then import without the flag", r.Name)

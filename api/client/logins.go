@@ -14,9 +14,6 @@ func (c *Client) Logins(ctx context.Context) (api.LoginSettings, error) {
 
 // PutLoginProvider sets the provider through which people log in, and returns it with its defaults.
 func (c *Client) PutLoginProvider(ctx context.Context, p api.LoginProvider, secret string) (api.LoginProvider, error) {
-	if err := c.checkCompany(ctx, p.TrustEmail || p.Parameters != ""); err != nil {
-		return p, err
-	}
 	return one[api.LoginProvider](c.rpc.PutLoginProvider(ctx,
 		&pb.PutLoginProviderRequest{Provider: pb.Marshal(p), ClientSecret: secret, RequestId: requestID()}))
 }

@@ -7,8 +7,7 @@ import (
 	"slipway/api/pb"
 )
 
-// Manifest says where the manifest of an app is, and what it says. WithoutOperations recognises the error of a rack
-// that holds no manifests yet.
+// Manifest says where the manifest of an app is, and what it says.
 func (c *Client) Manifest(ctx context.Context, app api.AppName) (api.ManifestInfo, error) {
 	return one[api.ManifestInfo](c.rpc.GetManifest(ctx, &pb.AppRequest{App: string(app)}))
 }

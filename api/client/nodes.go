@@ -4,9 +4,6 @@ import (
 	"context"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"slipway/api"
 	"slipway/api/pb"
 )
@@ -55,14 +52,8 @@ func (c *Client) UpdateNode(ctx context.Context, node string, ch NodeChange) (ap
 }
 
 // SpreadCopies moves the next copy that is spread unevenly, unless one is moving already. Call it until nothing moves.
-// A rack that is too old for this returns api.CodeConflict.
 func (c *Client) SpreadCopies(ctx context.Context) (api.Spreading, error) {
-	doc, err := c.rpc.SpreadCopies(ctx, &pb.SpreadCopiesRequest{RequestId: requestID()})
-	if status.Code(err) == codes.Unimplemented {
-		return api.Spreading{}, api.Errorf(api.CodeConflict,
-			"this rack is too old to rebalance copies on request; upgrade it with: slipway rack upgrade")
-	}
-	return one[api.Spreading](doc, err)
+	return one[api.Spreading](c.rpc.SpreadCopies(ctx, &pb.SpreadCopiesRequest{RequestId: requestID()}))
 }
 
 // RemoveNode removes a node that is down, or that runs nothing. Its agent cannot connect again.

@@ -4,9 +4,6 @@ import (
 	"context"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"slipway/api"
 	"slipway/api/pb"
 )
@@ -87,21 +84,8 @@ func (c *Client) BeginClone(ctx context.Context, r api.CloneRequest) (api.Operat
 	return c.BeginCloneWith(ctx, r, nil)
 }
 
-// cloneOptionsFormat is the first format in which a clone can get its own variables, or send mail.
-const cloneOptionsFormat = 14
-
 // BeginCloneWith is BeginClone with variables that replace those of the origin. An empty value removes a variable.
 func (c *Client) BeginCloneWith(ctx context.Context, r api.CloneRequest, env map[string]string) (api.Operation, error) {
-	if len(env) > 0 || r.SendMail { // an older rack would ignore them, and give the clone the origin's database
-		u, err := c.PlanUpgrade(ctx)
-		if err != nil {
-			return api.Operation{}, err
-		}
-		if u.Format < cloneOptionsFormat {
-			return api.Operation{}, api.Errorf(api.CodeConflict,
-				"--env and --send-mail need a rack of version 0.5; upgrade it first: slipway rack upgrade")
-		}
-	}
 	asked := &pb.CloneAppRequest{
 		App: string(r.Name), Origin: string(r.Origin), Team: string(r.Team), Data: r.Data, Confined: r.Confined,
 		ShareData: r.ShareData, SendMail: r.SendMail, Env: env, RequestId: requestID(),
@@ -111,7 +95,3 @@ func (c *Client) BeginCloneWith(ctx context.Context, r api.CloneRequest, env map
 	}
 	return one[api.Operation](c.rpc.BeginClone(ctx, asked))
 }
-
-// WithoutOperations reports whether an error means that the rack has an older version than this call needs, or that its
-// upgrade is not finished.
-func WithoutOperations(err error) bool { return status.Code(err) == codes.Unimplemented }

@@ -8,11 +8,10 @@ import (
 )
 
 // WithConsent returns a context whose calls say what the rack should do if they lead to a destructive deployment.
-// Racks before version 0.5 ignore it, and deploy.
 func WithConsent(ctx context.Context, c api.Consent) context.Context { return pb.WithConsent(ctx, c) }
 
 // PlanDeployment returns what deploying a manifest would do if the variables in set were set first. It changes nothing.
-// The result has no Plan if the rack is older than version 0.5, or if the caller may not read the app's variables.
+// The result has no Plan if the caller may not read the app's variables.
 func (c *Client) PlanDeployment(
 	ctx context.Context, app api.AppName, manifest string, set map[string]string,
 ) (api.WhatIf, error) {
@@ -30,19 +29,7 @@ func (c *Client) PlanHeldDeployment(
 	return one[api.WhatIf](c.rpc.WhatIf(ctx, r))
 }
 
-// planFormat is the first format of a rack whose deployments have plans.
-const planFormat = 14
-
 // LockData locks an app, and makes it refuse destructive deployments that nobody has confirmed. LockApp unlocks it.
 func (c *Client) LockData(ctx context.Context, app api.AppName) error {
-	u, err := c.PlanUpgrade(ctx)
-	if err != nil {
-		return err
-	}
-	if u.Format < planFormat {
-		return api.Errorf(api.CodeConflict,
-			"the rack has format %d, and locking data needs format %d; nothing was locked; see: slipway rack upgrade",
-			u.Format, planFormat)
-	}
 	return done(c.rpc.LockApp(ctx, &pb.LockAppRequest{App: string(app), Locked: true, Data: true, RequestId: requestID()}))
 }

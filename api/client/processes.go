@@ -49,8 +49,7 @@ type Run struct {
 	// CPU and Memory are what it reserves; 0 means as much as a copy of the service.
 	CPU    api.MilliCPU
 	Memory api.Bytes
-	// Env has variables for this process alone, which override those of the release. Older racks ignore them:
-	// ProcessInfo.Variables reports whether the process has them.
+	// Env has variables for this process alone, which override those of the release.
 	Env map[string]string
 }
 

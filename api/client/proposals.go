@@ -40,11 +40,6 @@ func (c *Client) PromoteFrom(ctx context.Context, app, from api.AppName, rehears
 
 // Propose stores a change that acts when a person has approved it, and the other gates of the app are open.
 func (c *Client) Propose(ctx context.Context, app api.AppName, change api.ProposedChange) (api.Proposal, error) {
-	if change.CodeOnly {
-		if err := c.checkRollsBackCode(ctx); err != nil {
-			return api.Proposal{}, err
-		}
-	}
 	return one[api.Proposal](c.rpc.Propose(ctx,
 		&pb.ProposeRequest{App: string(app), Change: pb.Marshal(change), RequestId: requestID()}))
 }

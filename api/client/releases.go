@@ -42,7 +42,7 @@ func (c *Client) Env(ctx context.Context, app api.AppName, release string) (map[
 const NewestRelease = "newest"
 
 // NewestBuild as EnvChange.Parent is like NewestRelease, but passes over development builds that are not deployed, such
-// as those of tests. A rack before version 0.6 answers with CodeNotFound.
+// as those of tests.
 const NewestBuild = "newest-build"
 
 // EnvChange is a change of an environment.
@@ -79,9 +79,6 @@ func (c *Client) Promote(ctx context.Context, app api.AppName, release string) (
 
 // PromoteRehearsed is Promote with a rehearsal first.
 func (c *Client) PromoteRehearsed(ctx context.Context, app api.AppName, release string) (api.Deployment, error) {
-	if err := c.checkRehearses(ctx); err != nil {
-		return api.Deployment{}, err
-	}
 	return one[api.Deployment](c.rpc.PromoteRehearsed(ctx,
 		&pb.ObjectRequest{App: string(app), Id: release, RequestId: requestID()}))
 }
@@ -93,23 +90,8 @@ func (c *Client) PromoteResources(ctx context.Context, app api.AppName, release 
 		&pb.ObjectRequest{App: string(app), Id: release, RequestId: requestID()}))
 }
 
-// rehearsalFormat is the first format of a rack with rehearsals.
-const rehearsalFormat = 12
-
-// checkRehearses returns an error for a rack without rehearsals. An older one would ignore the option of a build, and
-// run the hook on the real data.
-func (c *Client) checkRehearses(ctx context.Context) error {
-	u, err := c.PlanUpgrade(ctx)
-	if err != nil || u.Format >= rehearsalFormat {
-		return err
-	}
-	return api.Errorf(api.CodeConflict,
-		"the rack has format %d, and a rehearsal needs format %d; nothing was deployed; see: slipway rack upgrade",
-		u.Format, rehearsalFormat)
-}
-
 // PreviousRelease names, for Release and Rollback, the last release that was live and differs from the active one in
-// its build or its variables. Racks before version 0.6 do not know the name.
+// its build or its variables.
 const PreviousRelease = "previous"
 
 // Rollback creates a release with the build and environment of an old one, and starts its deployment. If release is "",
@@ -121,23 +103,6 @@ func (c *Client) Rollback(ctx context.Context, app api.AppName, release string) 
 
 // RollbackCode is Rollback with the environment of the active release.
 func (c *Client) RollbackCode(ctx context.Context, app api.AppName, release string) (api.Deployment, error) {
-	if err := c.checkRollsBackCode(ctx); err != nil {
-		return api.Deployment{}, err
-	}
 	return one[api.Deployment](c.rpc.Rollback(ctx,
 		&pb.ObjectRequest{App: string(app), Id: cmp.Or(release, PreviousRelease), CodeOnly: true, RequestId: requestID()}))
-}
-
-// codeRollbackFormat is the first format of a rack that rolls back the code alone.
-const codeRollbackFormat = 13
-
-// checkRollsBackCode returns an error for a rack that would ignore the option, and bring the old variables back.
-func (c *Client) checkRollsBackCode(ctx context.Context) error {
-	u, err := c.PlanUpgrade(ctx)
-	if err != nil || u.Format >= codeRollbackFormat {
-		return err
-	}
-	return api.Errorf(api.CodeConflict,
-		"the rack has format %d, and a rollback of the code alone needs format %d; nothing was deployed; see: slipway rack upgrade",
-		u.Format, codeRollbackFormat)
 }

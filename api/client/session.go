@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"maps"
-	"slices"
 	"sync"
 
 	"github.com/klauspost/compress/zstd"
@@ -13,7 +12,6 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
-	"slipway/api/search"
 )
 
 // Size is the size of a terminal, in characters.
@@ -95,10 +93,6 @@ func (c *Client) copy(ctx context.Context, open *pb.Open, app api.AppName, p Pla
 // Logs calls see with the selected log lines, ordered by time. With Follow, it continues until ctx ends or see returns
 // an error.
 func (c *Client) Logs(ctx context.Context, q api.LogQuery, see func([]api.LogLine) error) error {
-	pattern, err := search.New(&q)
-	if err != nil {
-		return err
-	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := c.open(ctx, &pb.Open{
@@ -107,23 +101,10 @@ func (c *Client) Logs(ctx context.Context, q api.LogQuery, see func([]api.LogLin
 	if err != nil {
 		return err
 	}
-	return eachLines(stream, func(lines []api.LogLine) error {
-		// Nodes of an older version do not know all fields of a query.
-		lines = slices.DeleteFunc(lines, func(l api.LogLine) bool {
-			if slices.Contains(q.Except, l.Service) {
-				return true
-			}
-			return l.Seq > 0 && l.Dropped == 0 && !l.Near && (!q.Until.IsZero() && l.At.After(q.Until) ||
-				q.Release != "" && l.Release != q.Release || !pattern.Selects([]byte(l.Text), l.Stream == "stderr"))
-		})
-		if len(lines) == 0 {
-			return nil
-		}
-		return see(lines)
-	})
+	return eachLines(stream, see)
 }
 
-// LogsKept returns what the nodes have of the logs of an app. The rack must have finished its upgrade.
+// LogsKept returns what the nodes have of the logs of an app.
 func (c *Client) LogsKept(ctx context.Context, app api.AppName) (kept api.LogsKept, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -45,17 +44,11 @@ func (t NewToken) request() *pb.CreateTokenRequest {
 // Invite creates a token whose secret nobody knows, and returns a link to the console. SignIn gives the secret to
 // whoever has the link, once. A second invitation with the same name replaces the first.
 func (c *Client) Invite(ctx context.Context, t NewToken) (Pass, error) {
-	if err := c.checkCompany(ctx, len(t.Also) > 0); err != nil {
-		return Pass{}, err
-	}
 	return passOf(c.rpc.Invite(ctx, t.request()))
 }
 
 // CreateToken creates a token and returns its secret, which cannot be shown again.
 func (c *Client) CreateToken(ctx context.Context, t NewToken) (token api.Token, secret string, err error) {
-	if err := cmp.Or(c.checkKnowsTeams(ctx, len(t.Teams) > 0), c.checkCompany(ctx, len(t.Also) > 0)); err != nil {
-		return api.Token{}, "", err
-	}
 	reply, err := c.rpc.CreateToken(ctx, t.request())
 	if err != nil {
 		return api.Token{}, "", pb.FromError(err)

@@ -9,7 +9,7 @@ import (
 	"slipway/api"
 )
 
-// consentKey is the metadata with an api.Consent. Many calls can lead to a deployment, and older racks ignore it.
+// consentKey is the metadata with an api.Consent. It is no field, because many calls can lead to a deployment.
 const consentKey = "slipway-consent"
 
 // WithConsent returns a context whose calls send a consent, instead of any that ctx has.

@@ -1,3 +1,2 @@
-// Package search finds texts in log lines: plain ones, and regular expressions. Nodes use it for the files of their
-// logs, and clients for what nodes of an older version did not filter.
+// Package search finds texts in log lines: plain ones, and regular expressions. Nodes use it to search their logs.
 package search

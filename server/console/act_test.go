@@ -339,8 +339,4 @@ func TestGoingBackNamesTheVariables(t *testing.T) {
 			t.Errorf("only the code: %v, and the request is %v", codeOnly, r)
 		}
 	}
-
-	f.behind.Store(1) // it would ignore the option, and bring the old variables back
-	answers(t, u.post(address, filled(u.get(address), url.Values{"also": {"1"}})), http.StatusConflict, "needs format 13")
-	calls(t, f)
 }

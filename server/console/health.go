@@ -162,7 +162,7 @@ func (v *vitals) unsettled() (health, bool) {
 		return health{Tone: "warn", Headline: "Rolling back"}, true
 	case a.Trouble != nil:
 		return health{Tone: tone(a.State), Headline: "Needs attention", Detail: a.Trouble.Summary}, true
-	case a.State != "running" || v.wrong.Unknown != "":
+	case a.State != "running":
 		return unknown("the rack has not reported the app's troubles"), true
 	}
 	return health{}, false

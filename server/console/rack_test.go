@@ -36,7 +36,6 @@ type fakeRack struct {
 	calls []string // what was changed, and by which secret
 
 	viewer   bool          // the pass is that of a viewer
-	older    bool          // the leader has no list of troubles
 	troubles []api.Trouble // nil for some of each sort
 
 	listed  []api.AppInfo // nil for the usual apps
@@ -61,8 +60,6 @@ type fakeRack struct {
 
 	shells, entered, sent atomic.Int64 // opened shells, those that are open, and the output of floods in bytes
 	size                  atomic.Value // of the last terminal
-	// behind is how many formats the rack is older than one that rolls back the code alone.
-	behind atomic.Uint32
 }
 
 func (f *fakeRack) ago(d time.Duration) time.Time { return f.now.Add(-d) }
@@ -607,10 +604,6 @@ func (f *fakeRack) shell(stream grpc.BidiStreamingServer[pb.Frame, pb.Frame], op
 		}
 	}
 	return err
-}
-
-func (f *fakeRack) PlanUpgrade(context.Context, *pb.PlanUpgradeRequest) (*pb.Document, error) {
-	return pb.Doc(api.Upgrade{Format: 13 - f.behind.Load()}), nil
 }
 
 func (f *fakeRack) Rollback(context.Context, *pb.ObjectRequest) (*pb.Document, error) {

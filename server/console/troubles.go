@@ -11,9 +11,7 @@ const troublesShown = 40
 
 // wrong is what is wrong with the rack or with an app.
 type wrong struct {
-	All []api.Trouble
-	// Unknown says why there is no list: the leader has an older version.
-	Unknown string
+	All     []api.Trouble
 	App     api.AppName // of the page; "" for the rack
 	Only    []string    // the apps and teams of the caller's token; empty for all
 	Partial bool        // the page is about one thing, so an empty list says nothing of the rack
@@ -35,9 +33,6 @@ func (l *call) wrong(app api.AppName) (*wrong, error) {
 		}
 	}
 	w := &wrong{All: all, App: app, Only: l.who.Seen().Scope(), fixes: l.fixes}
-	if api.CodeOf(err) == api.CodeInvalid {
-		w.Unknown, err = err.Error(), nil
-	}
 	if app == "" && err == nil {
 		l.seen.wrong = w
 	}

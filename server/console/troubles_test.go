@@ -11,17 +11,12 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"slipway/api"
 	"slipway/api/pb"
 )
 
 func (f *fakeRack) ListTroubles(_ context.Context, r *pb.AppRequest) (*pb.Documents, error) {
-	if f.older {
-		return nil, status.Error(codes.Unimplemented, "method ListTroubles does not exist")
-	}
 	all := f.troubles
 	if all == nil && !f.sound {
 		all = []api.Trouble{
@@ -114,8 +109,6 @@ func TestNothingIsWrongOnlyIfTheListIsEmpty(t *testing.T) {
 		s.rack.troubles = append(s.rack.troubles, api.Trouble{App: api.AppName(fmt.Sprint("zoo", i)), Summary: "it is late"})
 	}
 	s.has(t, "?find=shop", "!Nothing is wrong", "zoo0", "3 more troubles")
-	s.rack.older = true
-	s.has(t, "", "!Nothing is wrong", "too old to list its troubles", "node-1")
 }
 
 func TestBuildsHaveTheirLogs(t *testing.T) {

@@ -174,10 +174,8 @@ func usageLines(u *api.ResourceUsage) []string {
 	} else {
 		lines = append(lines, "Memory", memory)
 	}
-	if u.Poolers != nil {
-		for _, pooler := range *u.Poolers {
-			lines = append(lines, "Pooler", pooler.String())
-		}
+	for _, pooler := range u.Poolers {
+		lines = append(lines, "Pooler", pooler.String())
 	}
 	return append(lines, "Connections", connections, "Not known", u.Problem)
 }
