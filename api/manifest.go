@@ -82,7 +82,8 @@ type ManifestInfo struct {
 	Held *Held `json:"held,omitempty"`
 	// Development means that File was last deployed by a development build, as `slipway start` makes them.
 	Development bool `json:"development,omitzero"`
-	// StoresEdits means that the rack can store Held.Edits, so a client may derive the manifest again.
+	// StoresEdits means that the rack can store Held.Edits, so a client may derive the manifest again. It is always
+	// true, except in a rack of version 0.6.0 whose upgrade from 0.4 is not finished.
 	StoresEdits bool `json:"stores_edits,omitzero"`
 	// Original is the first version of a manifest that version 0.4 stored, if the rack still has it. It tells the
 	// user's changes from those of the source.

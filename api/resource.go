@@ -55,7 +55,8 @@ type ResourceInfo struct {
 	// Usage is set if it was requested and the resource runs.
 	Usage *ResourceUsage `json:"usage,omitempty"`
 	// Console, Export and Import are commands to run in its process, or for one at AWS in its Client: an interactive
-	// console, and writing and reading all of its data. They are empty for types that do not support them.
+	// console, and writing and reading all of its data. They are empty for types that do not support them. A database
+	// in the rack refuses Import, and takes dumps in a session of the kind "import".
 	Console []string `json:"console,omitempty"`
 	Export  []string `json:"export,omitempty"`
 	Import  []string `json:"import,omitempty"`

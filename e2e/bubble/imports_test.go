@@ -54,49 +54,6 @@ func (s *ledgerApp) checkImports() {
 	}
 }
 
-// importAsReleased imports as clients before version 0.5 do.
-func (s *ledgerApp) importAsReleased(dump io.Reader) error {
-	r, err := s.Resource(s.ctx, "shop", "usual")
-	s.must(nil, err)
-	code, err := s.Exec(s.ctx, "shop", client.Exec{Process: r.Process, Command: r.Import}, client.Streams{In: dump})
-	if code != 0 {
-		return fmt.Errorf("exit code %d", code)
-	}
-	return err
-}
-
-// TestImportsOfOldAndNewClients: an import that adds loses no write, and costs neither downtime nor a second copy.
-func TestImportsOfOldAndNewClients(t *testing.T) {
-	withLedger(t, 1, func(s *ledgerApp) {
-		for name, load := range map[string]func(io.Reader) error{
-			"released": s.importAsReleased,
-			"current":  func(dump io.Reader) error { return s.Import(s.ctx, "shop", "usual", dump) },
-		} {
-			for _, c := range []struct {
-				dump    io.Reader
-				failure string
-			}{
-				{iotest.TimeoutReader(strings.NewReader(name + dumpEnd)), "timeout"},
-				{strings.NewReader(name), "its end is missing"},
-				{strings.NewReader(name + " bad" + dumpEnd), "a row was refused"},
-				{strings.NewReader(name + dumpEnd), ""},
-			} {
-				s.open(name+" client, "+c.failure, true)
-				generations := s.data("shop", true).Generations
-				err := load(c.dump)
-				if (err == nil) != (c.failure == "") || !strings.Contains(fmt.Sprint(err), c.failure) {
-					s.errorf("the result is %v", err)
-				}
-				s.finish()
-				if v := s.data("shop", true); s.lines(v)[name] != (err == nil) || v.Generations != generations {
-					s.errorf("after %v, the database has the row: %t, and %d generations", err, s.lines(v)[name], v.Generations)
-				}
-				s.check(0)
-			}
-		}
-	})
-}
-
 // TestReplacingImportWaitsForAOneOff: it then has only the dump and later writes, and a revert brings the rest back.
 func TestReplacingImportWaitsForAOneOff(t *testing.T) {
 	withLedger(t, 1, func(s *ledgerApp) {
@@ -138,5 +95,46 @@ func TestNothingBuildsOnRestoredDataBeforeTheyServe(t *testing.T) {
 		s.fails(api.CodeConflict, "usual")(nil, s.begin(api.OpUpgrade, true))
 		s.awaitDone(restore, nil)
 		s.must(nil, s.Import(s.ctx, "shop", "usual", strings.NewReader("row"+dumpEnd)))
+	})
+}
+
+// TestAnImportThatAdds loses no write, and costs neither downtime nor a second copy.
+func TestAnImportThatAdds(t *testing.T) {
+	const row = "imported"
+	withLedger(t, 1, func(s *ledgerApp) {
+		for _, c := range []struct {
+			dump    io.Reader
+			failure string
+		}{
+			{iotest.TimeoutReader(strings.NewReader(row + dumpEnd)), "timeout"},
+			{strings.NewReader(row), "its end is missing"},
+			{strings.NewReader(row + " bad" + dumpEnd), "a row was refused"},
+			{strings.NewReader(row + dumpEnd), ""},
+		} {
+			s.open("an import, "+c.failure, true)
+			generations := s.data("shop", true).Generations
+			err := s.Import(s.ctx, "shop", "usual", c.dump)
+			if (err == nil) != (c.failure == "") || !strings.Contains(fmt.Sprint(err), c.failure) {
+				s.errorf("the result is %v", err)
+			}
+			s.finish()
+			if v := s.data("shop", true); s.lines(v)[row] != (err == nil) || v.Generations != generations {
+				s.errorf("after %v, the database has the row: %t, and %d generations", err, s.lines(v)[row], v.Generations)
+			}
+			s.check(0)
+		}
+	})
+}
+
+// TestTheImportOfAnOutdatedCLIIsRefused: CLIs before version 0.5 run the import command in the database's process.
+func TestTheImportOfAnOutdatedCLIIsRefused(t *testing.T) {
+	withLedger(t, 1, func(s *ledgerApp) {
+		r, err := s.Resource(s.ctx, "shop", "usual")
+		s.must(r, err)
+		s.fails(api.CodeConflict, "update the CLI")(s.Exec(s.ctx, "shop",
+			client.Exec{Process: r.Process, Command: r.Import}, client.Streams{In: strings.NewReader("imported" + dumpEnd)}))
+		if s.lines(s.data("shop", true))["imported"] {
+			t.Error("the database has the row")
+		}
 	})
 }

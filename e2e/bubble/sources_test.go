@@ -72,16 +72,15 @@ func (r *rack) retype(app api.AppName, old, with string) {
 	r.types("slipway apps wait " + string(app))
 }
 
-// deployAsVersion04 deploys a held manifest as the CLI of version 0.4 does.
-func (r *rack) deployAsVersion04(app api.AppName, held api.Held) {
+// deployAsVersion04 starts to deploy a held manifest as the CLI of version 0.4 does.
+func (r *rack) deployAsVersion04(app api.AppName, held api.Held) (api.BuildInfo, error) {
 	r.t.Helper()
 	dir, m := sourceFiles{"Dockerfile": plainDockerfile}.dir(r), source.ManifestFile{Name: "slipway.yml", Text: held.Manifest}
 	digest, err := source.Send(r.ctx, &source.Silent{}, r.Client, app, dir, m, nil)
 	r.must(nil, err)
 	held.Derived, held.Edits = "", nil
-	r.must(r.CreateBuild(r.ctx, app, client.Build{Source: digest, Manifest: m.Text, ManifestFile: m.Name, Held: &held,
-		Options: api.BuildOptions{Promote: true}}))
-	r.types("slipway apps wait " + string(app))
+	return r.CreateBuild(r.ctx, app, client.Build{Source: digest, Manifest: m.Text, ManifestFile: m.Name, Held: &held,
+		Options: api.BuildOptions{Promote: true}})
 }
 
 const nightlyTimer = "timers: {cleanup: {schedule: '30 3 * * *', service: web, command: clean}}\n"
@@ -157,13 +156,17 @@ func TestAnAppOfVersion04BeginsToFollowItsSource(t *testing.T) {
 		m, err := source.Read(r.ctx, &source.Silent{}, source.Request{Dir: files.dir(r)})
 		r.must(nil, err)
 		r.must(r.CreateApp(r.ctx, "shop"))
-		r.deployAsVersion04("shop", *m.Held)
+		r.must(r.deployAsVersion04("shop", *m.Held))
+		r.types("slipway apps wait shop")
 		r.types("slipway resources add postgres -a shop")
 		r.retype("shop", "services:", nightlyTimer+"services:")
 
 		files["Procfile"] = "web: serve\nworker: work\n"
 		r.deploySource("shop", files, "kept as your changes", "set timers.cleanup")
-		r.deployAsVersion04("shop", *r.held("shop"))
+		r.fails(api.CodeConflict, "update the CLI")(r.deployAsVersion04("shop", *r.held("shop")))
+		stale := *r.held("shop") // as any CLI has it that read the manifest before the rack derived it
+		stale.Revision--
+		r.fails(api.CodeConflict, "has changed the manifest")(r.deployAsVersion04("shop", stale))
 		r.manifestHas("shop", "worker", "cleanup", "postgres")
 		files["Procfile"] = "web: serve\nmailer: mail\n"
 		r.deploySource("shop", files, "no longer asks for service worker")

@@ -82,6 +82,13 @@ func (s *Server) CreateBuild(ctx context.Context, r *pb.CreateBuildRequest) (*ap
 	if r.GetRebuild() != "" {
 		return s.rebuild(ctx, r)
 	}
+	v, err := s.read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if dropsEdits(v, r) {
+		return nil, outdatedCLI("would erase the changes that were made to the manifest of app " + r.GetApp())
+	}
 	return s.createBuild(ctx, r, "", nil)
 }
 
@@ -96,7 +103,7 @@ func (s *Server) createBuild(
 	}
 	build.Author, build.Reason, build.Authors = req.actor, req.reason, append(s.otherNames(ctx, v), authors...)
 	build.Notes = notesOf(v, r)
-	held, err := heldOf(v, r)
+	held, err := heldOf(r)
 	if err != nil {
 		return nil, err
 	}

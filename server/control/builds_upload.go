@@ -12,7 +12,6 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
-	"slipway/raftstore/state"
 	"slipway/source/uploads"
 )
 
@@ -127,7 +126,7 @@ func (s *Server) readUpload(
 		App: app, Dir: dir.Path(), File: file, Changes: u.changes, Alone: dir.Files == 1, Earlier: earlier,
 		Manifest: func() (api.ManifestInfo, error) {
 			if u.newApp {
-				return api.ManifestInfo{StoresEdits: s.cfg.Store.View().Format() >= state.FormatV05}, nil
+				return api.ManifestInfo{StoresEdits: true}, nil
 			}
 			return s.Manifest(app)
 		},

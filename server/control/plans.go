@@ -29,7 +29,7 @@ func (s *Server) reviewBuild(v *state.View, a *api.App, b *api.Build, r *pb.Crea
 func (s *Server) unbuilt(
 	v *state.View, a *api.App, b api.Build, r *pb.CreateBuildRequest,
 ) (releases.Candidate, error) {
-	held, err := heldOf(v, r)
+	held, err := heldOf(r)
 	if err != nil {
 		return releases.Candidate{}, err
 	}

@@ -36,7 +36,7 @@ func (s *Server) PutRegistry(ctx context.Context, r *pb.PutRegistryRequest) (*ap
 	}
 	login := api.RegistryLogin{Server: server, Username: r.GetUsername(), Password: r.GetPassword()}
 	if login.IsAWSRole() {
-		login.Password = "" // older CLIs and Convox's always send one
+		login.Password = "" // the Convox CLIs always send one
 	} else if err := checkLogin(server, login.Username, login.Password); err != nil {
 		return nil, err
 	}

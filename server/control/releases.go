@@ -232,7 +232,7 @@ func (s *Server) Rollback(ctx context.Context, r *pb.ObjectRequest) (*api.Deploy
 	if err != nil {
 		return nil, err
 	}
-	if r.GetId() == "" { // CLIs up to version 0.3 send this for a script's empty variable
+	if r.GetId() == "" { // such as a script's empty variable
 		return nil, api.Errorf(api.CodeInvalid, "no release is named; name one, or %q for the one that was live before; "+
 			"list them with: slipway releases -a %s", previousRelease, a.Name)
 	}

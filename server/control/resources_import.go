@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"slices"
 
 	"slipway/api"
 	"slipway/api/pb"
@@ -13,7 +12,7 @@ import (
 )
 
 // importSession receives a dump, and answers with the operation that imports it. The client waits for the ready frame
-// before it sends the dump, so that it can still run ResourceInfo.Import if the rack is too old.
+// before it sends the dump, so that a refusal does not have to wait for the upload.
 func (s *Server) importSession(stream sessionStream, open *pb.Open) error {
 	options, err := pb.Unmarshal[api.ImportOptions](open.Query)
 	if err != nil {
@@ -36,10 +35,6 @@ func (s *Server) importSession(stream sessionStream, open *pb.Open) error {
 
 // importTarget returns the record of a database that the rack can import a dump into.
 func importTarget(v *state.View, k api.ServiceKey) (*api.VolumeRecord, error) {
-	if v.Format() < state.FormatV05 {
-		return nil, api.Errorf(api.CodeConflict, "finish the rack's upgrade first: slipway rack upgrade").
-			Because(api.ReasonTooOld)
-	}
 	for _, record := range v.RecordedVolumes(k) {
 		if engines.Of(record.Resource).Dump.Can() {
 			return record, nil
@@ -89,27 +84,6 @@ func (s *Server) beginReplacing(ctx context.Context, record *api.VolumeRecord, d
 		return api.Operation{}, err
 	}
 	return s.findOperation(ctx, s.cfg.Store.View(), record.App, id)
-}
-
-// importedByCommand returns the record of a database if a session would run ResourceInfo.Import in it, as clients
-// before version 0.5 do. Otherwise it returns nil.
-func importedByCommand(v *state.View, p *api.Process, open *pb.Open) *api.VolumeRecord {
-	if open.Kind != kindExec || !open.Stdin || p.Kind != api.KindService {
-		return nil
-	}
-	record, err := importTarget(v, p.Key())
-	if err != nil || !slices.Equal(open.Command, inShell(engines.Of(record.Resource).Tools().Import)) {
-		return nil
-	}
-	return record
-}
-
-// importForCommand runs an import in place of that command, and ends the session with its result.
-func (s *Server) importForCommand(stream sessionStream, record *api.VolumeRecord) error {
-	if _, err := s.importDump(stream, record, api.ImportOptions{}); err != nil {
-		return err
-	}
-	return stream.Send(exitFrame(0))
 }
 
 // sessionInput reads the standard input of a session. It returns io.EOF only if the client has marked the end, so an
