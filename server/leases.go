@@ -15,7 +15,7 @@ const extendMax = 5 * time.Second
 // PrepareStop is called before the server stops on purpose, while Run is still serving. If this is the only voter,
 // nobody will renew leases until it is back, so it hands out extended ones. That takes a few seconds.
 func (s *Server) PrepareStop(ctx context.Context) {
-	if !s.store.IsLeader() || !s.votesAlone() || !mayExtendLeases(s.store.View()) {
+	if !s.store.IsLeader() || !s.votesAlone() || len(s.store.View().Leased()) == 0 {
 		return
 	}
 	recording, cancel := context.WithTimeout(ctx, extendMax)
@@ -39,17 +39,12 @@ func (s *Server) votesAlone() bool {
 	return voters == 1
 }
 
-// mayExtendLeases reports whether a process has a lease, and every version that can lead the rack honors an extension.
-func mayExtendLeases(v *state.View) bool {
-	return v.Format() >= state.FormatV06 && len(v.Leased()) > 0
-}
-
 // assumeExtendedLeases handles a rack that was restored from a backup of its only server. That server may have extended
 // the leases after the backup was taken.
 func (s *Server) assumeExtendedLeases(ctx context.Context) error {
 	v := s.store.View()
 	recorded := slices.Collect(v.Servers())
-	if len(recorded) != 1 || recorded[0].ID == s.identity.Name().ID || !mayExtendLeases(v) {
+	if len(recorded) != 1 || recorded[0].ID == s.identity.Name().ID || len(v.Leased()) == 0 {
 		return nil
 	}
 	return term.Try(ctx, s.store, time.Now, state.ExtendLeases{})

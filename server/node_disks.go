@@ -34,12 +34,7 @@ func (s *Server) nodeDisks(ctx context.Context, node api.NodeID, free bool) ([]a
 	if answer.GetFailure() == nil {
 		return pb.Unmarshal[[]api.DiskUsage](answer.GetStdout())
 	}
-	err = answer.GetFailure().Err()
-	if api.CodeOf(err) == api.CodeInvalid { // it does not know this kind of stream
-		return nil, api.Errorf(api.CodeInvalid, "node %s is too old to report its disk usage; upgrade its agent", name).
-			Because(api.ReasonTooOld)
-	}
-	return nil, fmt.Errorf("disks of node %s: %w", name, err)
+	return nil, fmt.Errorf("disks of node %s: %w", name, answer.GetFailure().Err())
 }
 
 // volumeOwners returns the owners of the volume directories on a node. Live data comes last, so it wins where a

@@ -118,7 +118,7 @@ func askPeer(ctx context.Context, client *http.Client, addr string, open *pb.Ope
 		return nil, err
 	}
 	path := peerLogsPath
-	switch open.GetKind() { // a server of an older version lacks these paths, and says so
+	switch open.GetKind() {
 	case "metrics":
 		path = peerMetricsPath
 	case peerDiskKind:

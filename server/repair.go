@@ -76,9 +76,6 @@ func (s *Server) rebuildIdentity(ctx context.Context, cause error) error {
 // recordRepairs turns the repairs of this server into events, when it first leads. A term can end before it learns that
 // its proposal was applied, so each repair has a request ID that makes the next term's attempt harmless.
 func (s *Server) recordRepairs(ctx context.Context) error {
-	if s.store.View().Format() < state.FormatV05 {
-		return nil
-	}
 	all, _ := s.repairs.List()
 	for _, repair := range all[s.repairsRecorded:] {
 		entry := s.entry(state.RecordRepairs{Server: s.identity.Name().ID, Repairs: []api.Repair{repair}})

@@ -33,7 +33,7 @@ func (d *Decider) spread(v *state.View, _ state.Changes, in steps.Input) (cmds [
 		nodes++
 	}
 	d.spreadDue = in.Now.Add(spreadEvery)
-	if nodes < 2 || v.Format() < state.FormatV05 {
+	if nodes < 2 {
 		d.spreadDue = time.Time{}
 	} else if calm {
 		cmds = d.spreadRound(v, in, 1+nodes/spreadNodes)

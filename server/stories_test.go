@@ -6,7 +6,6 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
-	"slipway/raftstore/state"
 	"slipway/server/steps/stepstest"
 )
 
@@ -23,12 +22,4 @@ func TestStories(t *testing.T) {
 			datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string { return r.Play(t, d) })
 		})
 	}
-}
-
-// TestADrainBeforeDisplacement: a rack that cannot displace copies yet also starts their successors first.
-func TestADrainBeforeDisplacement(t *testing.T) {
-	r := stepstest.NewAtFormat(new(Decider).Decide, state.FormatV05-1)
-	datadriven.RunTest(t, "testdata/drain_older_format.txt", func(t *testing.T, d *datadriven.TestData) string {
-		return r.Play(t, d)
-	})
 }

@@ -96,7 +96,7 @@ func (f *Finisher) finishBuild(ctx context.Context, b *api.Build, images map[api
 	if newest, ok := releases.Newest(f.Store.View(), b.App); ok {
 		base = newest
 	}
-	images = releases.WithKeptImages(f.Store.View(), b, images) // an older agent follows every tag
+	images = releases.WithKeptImages(f.Store.View(), b, images)
 	release, err := f.buildRelease(b, images, base)
 	if err == nil && b.Options.Promote {
 		err = f.Releases.CheckVersions(ctx, f.Store.View(), b.App, release.Services, images)

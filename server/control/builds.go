@@ -102,7 +102,7 @@ func (s *Server) createBuild(
 		return nil, err
 	}
 	build.Author, build.Reason, build.Authors = req.actor, req.reason, append(s.otherNames(ctx, v), authors...)
-	build.Notes = notesOf(v, r)
+	build.Notes = notesOf(r)
 	held, err := heldOf(r)
 	if err != nil {
 		return nil, err
@@ -116,11 +116,8 @@ func (s *Server) createBuild(
 // notesMax is how many notes a build keeps.
 const notesMax = 50
 
-// notesOf returns the notes that a build stores; none if the rack cannot store them yet.
-func notesOf(v *state.View, r *pb.CreateBuildRequest) (notes []string) {
-	if v.Format() < state.FormatV05 {
-		return nil
-	}
+// notesOf returns the notes that a build stores.
+func notesOf(r *pb.CreateBuildRequest) (notes []string) {
 	for i, note := range r.GetNotes() {
 		if i == notesMax {
 			return append(notes, "there are more notes; to read them all, run: slipway apps validate")

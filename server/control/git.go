@@ -78,9 +78,7 @@ func (s *Server) connectGit(ctx context.Context, r *pb.ConnectGitRequest) (info 
 	if err != nil {
 		return info, err
 	}
-	if v.Format() >= state.FormatV06 {
-		cmd.By, cmd.Confirms = append(s.otherNames(ctx, v), s.cfg.Callers.Actor(ctx)), s.setsGates(ctx, v, a)
-	}
+	cmd.By, cmd.Confirms = append(s.otherNames(ctx, v), s.cfg.Callers.Actor(ctx)), s.setsGates(ctx, v, a)
 	if _, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "connect", cmd); err != nil {
 		return info, err
 	}
@@ -265,7 +263,7 @@ func (s *Server) deployGit(ctx context.Context, r *pb.GitRunRequest) (*api.GitRu
 	req := s.request(ctx, r.GetRequestId())
 	run := api.GitRun{App: g.App, Target: g.App, Pull: int(r.GetPull()), Branch: cmp.Or(r.GetBranch(), g.Branch),
 		Author: req.actor, Forced: true, Status: api.RunWaiting, Build: req.ids.Build()}
-	if names := s.otherNames(ctx, v); len(names) > 0 && v.Format() >= state.FormatV06 {
+	if names := s.otherNames(ctx, v); len(names) > 0 {
 		run.Starter = names[0]
 	}
 	if run.Pull != 0 && g.Remote != nil {

@@ -25,13 +25,13 @@ func (s *Server) connectDirectly(
 	ctx context.Context, v *state.View, a *api.App, set api.GitSettings, token string,
 ) (cmd state.ConnectGit, err error) {
 	address, err := githosts.ParseAddress(set.Repository)
-	if err := cmp.Or(err, checkDirectSettings(address, set), needFormat(v, state.FormatV05)); err != nil {
+	if err := cmp.Or(err, checkDirectSettings(address, set)); err != nil {
 		return cmd, err
 	}
 	set.Repository = address.String()
 	g, err := s.directConnection(v, a, address)
 	if err == nil && token != "" {
-		g, err = s.withToken(v, *g, address, token)
+		g, err = s.withToken(*g, address, token)
 	}
 	if err != nil {
 		return cmd, err
@@ -40,10 +40,7 @@ func (s *Server) connectDirectly(
 	set.Branch = found.Branch
 	cmd = state.ConnectGit{App: a.Name, Settings: set, RepositoryID: g.RepositoryID, SealedKey: g.SealedKey,
 		Remote: &api.GitRemote{DeployKey: g.Remote.DeployKey, HostKey: found.HostKey.Fingerprint,
-			HasToken: g.Remote.HasToken, Internal: internal}}
-	if v.Format() >= state.FormatV06 {
-		cmd.Remote.HostKeyType = found.HostKey.Type
-	}
+			HostKeyType: found.HostKey.Type, HasToken: g.Remote.HasToken, Internal: internal}}
 	switch {
 	case api.ReasonOf(err) == api.ReasonDeployKey: // nobody can add the key before the rack has stored and shown it
 		cmd.Problem = err.Error()
@@ -76,9 +73,9 @@ func (s *Server) findFirst(
 
 // withToken returns a copy of a connection that has a new token.
 func (s *Server) withToken(
-	v *state.View, g state.GitConnection, address githosts.Address, token string,
+	g state.GitConnection, address githosts.Address, token string,
 ) (_ *state.GitConnection, err error) {
-	if err := cmp.Or(address.CheckToken(token), needFormat(v, state.FormatV06)); err != nil {
+	if err := address.CheckToken(token); err != nil {
 		return nil, err
 	}
 	g.Remote = &api.GitRemote{HasToken: true, Internal: g.Remote.Internal}

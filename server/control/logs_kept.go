@@ -54,7 +54,7 @@ func (s *Server) keptOn(ctx context.Context, node api.NodeID, app api.AppName) (
 		return kept, false
 	}
 	f, err := stream.Recv()
-	if err != nil || f.GetAnswer() == nil { // an older agent sends lines
+	if err != nil || f.GetAnswer() == nil {
 		return kept, false
 	}
 	kept, err = pb.Unmarshal[api.LogsKept](f.GetAnswer())

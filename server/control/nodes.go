@@ -70,14 +70,14 @@ func (s *Server) GetNode(ctx context.Context, r *pb.NodeRequest) (*api.NodeInfo,
 
 // UpdateNode changes the settings of a node that operators control.
 func (s *Server) UpdateNode(ctx context.Context, r *pb.UpdateNodeRequest) (*api.Node, error) {
-	v, n, err := s.readNode(ctx, r.GetNode())
+	_, n, err := s.readNode(ctx, r.GetNode())
 	if err != nil {
 		return nil, err
 	}
 	cmd := state.UpdateNode{Node: n.ID, Cordoned: r.Cordoned, Draining: r.Draining,
 		Label: r.GetLabels(), Unlabel: r.GetUnlabel()}
 	if r.DeadlineSeconds != nil {
-		if err := checkDeadline(v, n, r); err != nil {
+		if err := checkDeadline(n, r); err != nil {
 			return nil, err
 		}
 		cmd.Deadline = s.cfg.Now().Add(time.Duration(r.GetDeadlineSeconds()) * time.Second)
@@ -109,15 +109,12 @@ func (s *Server) UpdateNode(ctx context.Context, r *pb.UpdateNodeRequest) (*api.
 const deadlineDaysMax = 365
 
 // checkDeadline returns an error if a request cannot set the deadline of a drain.
-func checkDeadline(v *state.View, n *api.Node, r *pb.UpdateNodeRequest) error {
+func checkDeadline(n *api.Node, r *pb.UpdateNodeRequest) error {
 	switch seconds := r.GetDeadlineSeconds(); {
 	case !r.GetDraining():
 		return api.Errorf(api.CodeInvalid, "node %s: only a drain can have a deadline; set draining too", n.Name)
 	case seconds < 0 || seconds > deadlineDaysMax*24*60*60:
 		return api.Errorf(api.CodeInvalid, "node %s: the deadline must be between 0 and %d days", n.Name, deadlineDaysMax)
-	case v.Format() < state.FormatV06:
-		return api.Errorf(api.CodeConflict, "node %s: a drain cannot have a deadline until the rack's upgrade is "+
-			"finished; drain without one, or run: slipway rack upgrade --finish", n.Name)
 	}
 	return nil
 }
@@ -127,10 +124,6 @@ func (s *Server) SpreadCopies(ctx context.Context, r *pb.SpreadCopiesRequest) (*
 	v, err := s.read(ctx)
 	if err != nil {
 		return nil, err
-	}
-	if v.Format() < state.FormatV05 {
-		return nil, api.Errorf(api.CodeConflict,
-			"the rack cannot rebalance copies until its upgrade is finished; run: slipway rack upgrade --finish")
 	}
 	out := &api.Spreading{Moving: []api.ProcessID{}}
 	for p := range v.LiveProcesses() {
@@ -188,7 +181,7 @@ func (s *Server) RemoveNode(ctx context.Context, r *pb.NodeRequest) error {
 
 // leasedOn returns a process of a silent node whose lease may not have ended yet, or nil.
 func leasedOn(v *state.View, n *api.Node) *api.Process {
-	if n.Outage == nil || !n.Reads(state.FormatV05) {
+	if n.Outage == nil {
 		return nil
 	}
 	for p := range v.ProcessesOn(n.ID) {

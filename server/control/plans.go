@@ -73,7 +73,7 @@ func undeletePlan(v *state.View, ref string) *api.DeploymentPlan {
 	for d := range v.DeletedApps() {
 		for i := range d.Releases {
 			r := &d.Releases[i]
-			if (d.ID == ref || string(d.App.Name) == ref) && r.ID == d.App.Release && v.Format() >= state.FormatV05 {
+			if (d.ID == ref || string(d.App.Name) == ref) && r.ID == d.App.Release {
 				return releases.Plan(v, releases.Candidate{Release: r, Volumes: d.Volumes})
 			}
 		}

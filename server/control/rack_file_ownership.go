@@ -18,17 +18,16 @@ func sharedKeyIn(name string) state.SharedKey {
 	return state.SharedKey{Team: k.Team, Reference: api.SharedPrefix + k.Name}
 }
 
-// isUnlistedShared reports whether a shared variable belongs to a team, and no applied file has listed it. Older
-// formats do not record that.
+// isUnlistedShared reports whether a shared variable belongs to a team, and no applied file has listed it.
 func isUnlistedShared(v *state.View, name string) bool {
 	s, ok := v.Shared(sharedKeyIn(name))
-	return ok && s.Team != "" && !s.InFile && v.Format() >= state.FormatV05
+	return ok && s.Team != "" && !s.InFile
 }
 
 // isUnlistedChannel is isUnlistedShared for the channel of a team or an app.
 func isUnlistedChannel(v *state.View, name string) bool {
 	c, ok := v.Channel(ownerIn(name))
-	return ok && c.Owner() != "" && !c.InFile && v.Format() >= state.FormatV05
+	return ok && c.Owner() != "" && !c.InFile
 }
 
 // newlyListed returns the objects of teams and apps that a file is the first to list.

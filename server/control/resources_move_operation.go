@@ -1,7 +1,6 @@
 package control
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -24,7 +23,7 @@ func (s *Server) beginMove(ctx context.Context, r *pb.MoveResourceRequest) (*man
 	if begun := begunMove(v, cmd); begun != nil {
 		return begun, nil
 	}
-	if err := cmp.Or(needFormat(v, state.FormatV05), checkRuns(v, a, api.OpAWSMove)); err != nil {
+	if err := checkRuns(v, a, api.OpAWSMove); err != nil {
 		return nil, err
 	}
 	m, err := s.readMove(ctx, r)

@@ -147,10 +147,7 @@ func (s *Server) stopToMove(ctx context.Context, m *move, r *pb.MoveResourceRequ
 	}
 	req := s.request(ctx, r.GetRequestId())
 	if len(m.app.Pauses.All()) == 0 { // somebody else's pause stays as it is
-		p := api.Pause{Wait: api.PauseWaitDefault, Page: api.MovingPage}
-		if m.v.Format() >= state.FormatV05 {
-			p.Reason = api.ReasonMoving
-		}
+		p := api.Pause{Wait: api.PauseWaitDefault, Page: api.MovingPage, Reason: api.ReasonMoving}
 		if _, err := s.propose(ctx, req, "pause", state.PauseApp{App: m.app.Name, Pause: p}); err != nil {
 			return err
 		}

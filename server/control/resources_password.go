@@ -56,11 +56,7 @@ func (s *Server) readWithPassword(
 	if !ok || spec.Resource != api.TypeBucket {
 		return s.readDatabase(ctx, app, name)
 	}
-	if v.Format() < state.FormatV05 {
-		err = api.Errorf(api.CodeConflict, "bucket %s cannot get a new key until the rack's upgrade is finished: "+
-			"slipway rack upgrade --finish", name)
-	}
-	return v, a, spec, err
+	return v, a, spec, nil
 }
 
 func changing(r *api.VolumeRecord) bool { return r.Password != nil && !r.Password.Phase.Ended() }
@@ -102,9 +98,7 @@ func (s *Server) passwordCommand(
 		}, nil
 	}
 	cmd := state.BeginPassword{Key: r.Key(), Number: 1, Apps: apps, Undo: step == "undo"}
-	if v.Format() >= state.FormatV06 {
-		cmd.Deleted = s.deletedAppsWith(v, r, &logins)
-	}
+	cmd.Deleted = s.deletedAppsWith(v, r, &logins)
 	if last != nil {
 		cmd.Number += last.Number
 	}

@@ -88,9 +88,9 @@ func (s *Sessions) ArgumentOf(b *api.Build, ok bool) (to string, started bool) {
 }
 
 // SyncsRuns reports whether a client is connected that syncs its files into the one-offs of an app.
-func (s *Sessions) SyncsRuns(v *state.View, app api.AppName) bool {
+func (s *Sessions) SyncsRuns(app api.AppName) bool {
 	_, _, here := s.Syncers.Of(app)
-	return here && v.Format() >= state.FormatV06
+	return here
 }
 
 // Deploys reports whether the deployment in progress is one of a developer.

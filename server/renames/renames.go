@@ -2,7 +2,7 @@
 // renames it and starts it again.
 //
 // The app keeps running until nothing else is in the way. If a later step fails, the app starts again under its old
-// name. A rename that began before state.FormatV05 has no api.AppOperation, only the api.Rename.
+// name. A rename that began before version 0.5 has no api.AppOperation, only the api.Rename.
 package renames
 
 import (

@@ -42,7 +42,7 @@ func Hosts(r *api.Release, stored api.ReleaseSecrets) api.ReleaseSecrets {
 // itself, and deleted apps that can still be restored.
 func Users(v *state.View, open Secrets, owner api.AppName) (users []state.ResourceUser) {
 	search := userSearch{view: v, open: open, hosts: hostsOf(v, owner)}
-	if len(search.hosts) == 0 || v.Format() < state.FormatV05 {
+	if len(search.hosts) == 0 {
 		return nil
 	}
 	for a := range v.Apps() {

@@ -9,7 +9,7 @@ import (
 )
 
 // Evict deletes the contents of files from all servers, to free their disks. The names stay until Remove, and so do the
-// copies in the bucket, from which Get then reads. Servers before version 0.5 do not understand it.
+// copies in the bucket, from which Get then reads.
 func (s *Store) Evict(ctx context.Context, names ...string) error {
 	term, err := s.lead(ctx)
 	if err != nil {

@@ -203,7 +203,7 @@ func (s *Store) call(ctx context.Context, p Peer, method, path, query string, bo
 	defer answer.Close()
 	text, _ := io.ReadAll(io.LimitReader(answer, 1<<10)) // what has arrived is enough
 	code := api.Code(res.Header.Get(codeHeader))
-	if code == "" { // a server of an older version
+	if code == "" { // the answer is not from the vault's handler
 		code = api.CodeUnavailable
 	}
 	return nil, api.Errorf(code, "%s", bytes.TrimSpace(text))

@@ -57,9 +57,6 @@ type peaks struct {
 
 // step takes measurements, and returns what to record.
 func (p *peaks) step(v *state.View, loads map[api.ProcessID]api.Load, now time.Time) (out []state.ServiceMemory) {
-	if !v.Overcommits() {
-		return nil
-	}
 	if p.of == nil {
 		p.since, p.of = now, map[api.ServiceKey]api.MemoryUse{}
 	}

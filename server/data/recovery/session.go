@@ -148,9 +148,6 @@ func (s *session) status(now time.Time) api.BucketStatus {
 		}
 		out.Behind = earliest(out.Behind, unsaved)
 	}
-	if v.Format() < state.FormatV05 {
-		out.LockProblem = ""
-	}
 	out.Lost = api.SampleOf(slices.Concat(s.lost, p.Lost))
 	if err := cmp.Or(p.Problem, s.problems["state"], s.problems["mark"], s.problems["check"]); err != nil {
 		out.Problem, out.Failing = err.Error(), cmp.Or(s.known.Failing, now)

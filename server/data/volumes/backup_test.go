@@ -139,7 +139,7 @@ func TestWhatIsWrongIsNotProved(t *testing.T) {
 		"a short pack":    {packs(func(b []byte) []byte { return b[:500] }), api.BackupDamaged, "is cut off"},
 		"no volume":       {func(r *rack) { r.check(os.RemoveAll(r.data())) }, api.BackupFailed, api.VolumeMissing},
 		"a full server":   {func(r *rack) { r.vault.free = 10 }, api.BackupFailed, "free space there"},
-		"an agent of 0.2": {func(r *rack) { delete(r.nodes, "n1") }, api.BackupFailed, "node n1: its agent is too old"},
+		"a refusing node": {func(r *rack) { delete(r.nodes, "n1") }, api.BackupFailed, "node n1: session kind"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRack(t)

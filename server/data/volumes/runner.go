@@ -163,9 +163,6 @@ func (s agentStream) Recv() (*pb.Frame, error) {
 		return nil, fmt.Errorf("node %s: %v", s.node, pb.FromError(err))
 	}
 	if failed := f.GetFailure(); failed != nil {
-		if api.HasReason(failed.Err(), api.ReasonTooOld) {
-			failed.Message = "its agent is too old for this; upgrade slipway there"
-		}
 		failed.Message = fmt.Sprintf("node %s: %s", s.node, failed.Message)
 	}
 	return f, nil

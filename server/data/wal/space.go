@@ -125,7 +125,7 @@ func (r *Runner) listAll(ctx context.Context) (map[api.VolumeID][]vault.File, er
 
 // spareOf returns the stretches of an archive that Trim may delete.
 func (r *Runner) spareOf(record *api.VolumeRecord, files []vault.File, claimed map[api.BackupID]bool) []stretch {
-	if r.cfg.Store.View().Format() < state.FormatV05 || r.isRead(record.ID) { // older servers cannot evict
+	if r.isRead(record.ID) {
 		return nil
 	}
 	a, known := archiveOf(r.cfg.Vault, record.ID), cmp.Or(record.Archive, &api.Archive{})

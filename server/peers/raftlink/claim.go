@@ -12,7 +12,7 @@ import (
 )
 
 // claimGreeting starts a connection that asks whether a server agrees with a claim; the epoch follows. The claim is
-// one line of JSON, and so is the answer. An older server does not know this greeting, which counts as no agreement.
+// one line of JSON, and so is the answer.
 const claimGreeting = "slipway-claim/1 "
 
 var _ failover.Probe = (*Link)(nil)
