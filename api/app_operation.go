@@ -12,7 +12,7 @@ type AppOperation struct {
 	// Resource is the database that moves. To is its destination, "aws" or "rack", or else the app's new name.
 	Resource ResourceName `json:"resource,omitzero" since:"14"`
 	To       string       `json:"to,omitzero" since:"14"`
-	// ByClient means that a client asks for each step of the move, as clients before version 0.5 do.
+	// ByClient marks the stored record of a move that a CLI before version 0.5 drove step by step.
 	ByClient bool `json:"by_client,omitzero" since:"14"`
 	// Epoch is the rack's epoch when the move began. A rack that was restored since then must not continue the move.
 	Epoch string `json:"epoch,omitzero" since:"14"`

@@ -11,15 +11,14 @@ import (
 // MoveStep is a step of the move of a resource between the rack and AWS.
 type MoveStep string
 
-// The steps, in their order. MoveBack undoes MoveStop, until MoveSwitch has succeeded.
+// The steps that the rack takes, in their order.
 const (
 	MoveCreate MoveStep = "create" // the new database
 	MoveStop   MoveStep = "stop"   // all services and timers
 	MoveSwitch MoveStep = "switch" // deploy the app with the new database
-	MoveBack   MoveStep = "back"   // deploy the app with the old database
 )
 
-// MoveBegin asks the rack to take all the steps itself.
+// MoveBegin asks the rack to start a move.
 const MoveBegin MoveStep = "begin"
 
 // The places of a resource, as a move names them.
@@ -51,22 +50,21 @@ type Move struct {
 	// Stopped means that the services are stopped. Writers are processes that may still write to the old database.
 	Stopped bool            `json:"stopped,omitempty"`
 	Writers []api.ProcessID `json:"writers,omitempty"`
-	// Paused means that requests wait. Deploys means that a deployment is in progress, and Failure is why the last one
-	// failed.
-	Paused  bool   `json:"paused,omitempty"`
+	// Deploys means that a deployment is in progress, and Failure is why the last one failed.
 	Deploys bool   `json:"deploys,omitempty"`
 	Failure string `json:"failure,omitempty"`
 	// Kept is the name of the old one after the move.
 	Kept api.ResourceName `json:"kept,omitempty"`
 	// Process runs Copy, which replaces all data of the new one, and Count, which prints for each database in turn the
 	// tables with their rows, and a line with "=" between them. Both read Login first, which is secret.
-	Process api.ProcessID `json:"process,omitempty"`
-	Copy    []string      `json:"copy,omitempty"`
-	Count   []string      `json:"count,omitempty"`
-	Login   string        `json:"login,omitempty"`
-	// RackDrives means that the rack accepts MoveBegin. Operation is its answer to that step.
-	RackDrives bool             `json:"rack_drives,omitempty"`
-	Operation  api.AppOperation `json:"operation,omitzero"`
+	Process api.ProcessID `json:"-"`
+	Copy    []string      `json:"-"`
+	Count   []string      `json:"-"`
+	Login   string        `json:"-"`
+	// RackDrives is always true. Without it, the CLI of version 0.6.0 would try to take each step itself.
+	RackDrives bool `json:"rack_drives,omitempty"`
+	// Operation is the answer to MoveBegin.
+	Operation api.AppOperation `json:"operation,omitzero"`
 }
 
 // SameTables compares the two lists of tables that Move.Count writes, and returns one of them.

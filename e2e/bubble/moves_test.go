@@ -1,12 +1,11 @@
 package bubble
 
 import (
-	"context"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
 
+	"slipway/api"
 	"slipway/api/client"
 	"slipway/api/managed"
 	"slipway/e2e/awsfake"
@@ -18,10 +17,14 @@ func stored(kind string) string {
 		strings.Replace(bare(1, "timers:\n  report: {schedule: '0 0 1 1 *', command: exit 0, service: web}\n"), "  web:\n", "  web:\n    resources: [database]\n", 1)
 }
 
-// quiet is a client.Step that says nothing.
-func quiet(_ string, do func() (string, error)) error {
-	_, err := do()
-	return err
+// move moves shop's database, and returns the record of the operation when it has ended.
+func (r *rack) move(to string) (*api.AppOperation, error) {
+	r.t.Helper()
+	record, err := r.BeginMove(r.ctx, "shop", "database", to)
+	r.must(record, err)
+	op, err := r.WaitOperation(r.ctx, api.Operation{ID: record.ID, Kind: record.Kind, App: "shop"}, client.Wait{}, nil)
+	r.must(op, err)
+	return op.Record, op.Err()
 }
 
 // uses fails the test unless the app gets requests, and its database is in the rack or at AWS.
@@ -37,8 +40,8 @@ func (r *rack) uses(place, when string) {
 	}
 }
 
-// TestADatabaseMoves: a command moves a database to AWS and back, under the same name. Whenever it is interrupted, the
-// app goes on with the old database, and the next command continues. No later release goes back to the old data.
+// TestADatabaseMoves: a command moves a database to AWS and back, under the same name. No later release goes
+// back to the old data.
 func TestADatabaseMoves(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		succeeded(r, r.deploy("shop", stored("postgres")))
@@ -51,17 +54,16 @@ func TestADatabaseMoves(t *testing.T) {
 			t.Errorf("a cache: %v", err)
 		}
 		r.must(nil, r.DeleteApp(r.ctx, "blog"))
-		r.interrupted(managed.ToRack, managed.ToAWS)
 		lacksRow.Store(true)
 		defer lacksRow.Store(false)
-		if _, err := r.Move(r.ctx, "shop", "database", managed.ToAWS, quiet); err == nil || !strings.Contains(err.Error(), "the databases differ: one has public.orders|3") {
+		if _, err := r.move(managed.ToAWS); err == nil || !strings.Contains(err.Error(), "the databases differ: one has public.orders|3") {
 			t.Errorf("with a row that is missing: %v", err)
 		}
 		r.uses(managed.ToRack, "after a copy without a row")
 		lacksRow.Store(false)
 
-		done, err := r.Move(r.ctx, "shop", "database", managed.ToAWS, quiet)
-		if r.must(done, err); done.Type != "rds-postgres" || done.Tables != 2 || done.Rows != 23 || done.Kept != "resource-database" || done.Stopped > time.Minute {
+		done, err := r.move(managed.ToAWS)
+		if r.must(done, err); done.Tables != 2 || done.Rows != 23 || done.Kept != "resource-database" || done.Ended.Sub(done.Stopped) > time.Minute {
 			t.Errorf("the move to AWS says %+v", done)
 		}
 		r.uses(managed.ToAWS, "after the move")
@@ -74,9 +76,8 @@ func TestADatabaseMoves(t *testing.T) {
 		r.neverGoesBack()
 		r.must(nil, r.DeleteResource(r.ctx, "shop", "resource-database"))
 
-		r.interrupted(managed.ToAWS, managed.ToRack)
-		done, err = r.Move(r.ctx, "shop", "database", managed.ToRack, quiet)
-		if r.must(done, err); done.Type != "postgres" || done.Rows != 23 || string(done.Kept) != r.cloud.Names()[0] {
+		done, err = r.move(managed.ToRack)
+		if r.must(done, err); done.Rows != 23 || string(done.Kept) != r.cloud.Names()[0] {
 			t.Errorf("the move back says %+v", done)
 		}
 		r.uses(managed.ToRack, "after the move back")
@@ -90,48 +91,9 @@ func TestADatabaseMoves(t *testing.T) {
 			t.Errorf("over the data of before: %v", err)
 		}
 		r.must(nil, r.DeleteResource(r.ctx, "shop", done.Kept))
-		done, err = r.Move(r.ctx, "shop", "database", managed.ToAWS, quiet)
-		if r.must(done, err); done.Type != "rds-postgres" {
-			t.Errorf("the move over data that AWS still deletes says %+v", done)
-		}
+		r.must(r.move(managed.ToAWS)) // while AWS still deletes the old data
 		r.uses(managed.ToAWS, "after the second move")
 	})
-}
-
-// interrupted interrupts the move in each of its steps, and once lets its client die.
-func (r *rack) interrupted(from, to string) {
-	for i, at := range []string{"Creating", "Stopping", "Copying", "Comparing", "Deploying"} {
-		after := []time.Duration{100 * time.Millisecond, 100 * time.Millisecond, time.Second, 0, 0}[i]
-		ctx, cancel := context.WithCancel(r.ctx)
-		_, err := r.Move(ctx, "shop", "database", to, func(what string, do func() (string, error)) error {
-			if strings.HasPrefix(what, at) {
-				time.AfterFunc(after, cancel)
-				time.Sleep(time.Nanosecond) // virtual: one that is due at once comes first
-			}
-			return quiet(what, do)
-		})
-		if cancel(); err == nil {
-			r.t.Fatalf("%s: the move was not interrupted", at)
-		}
-		r.uses(from, "interrupted while "+at)
-	}
-	gone := make(chan bool)
-	go func() {
-		defer close(gone)
-		_, err := r.Move(r.ctx, "shop", "database", to, func(what string, do func() (string, error)) error {
-			if strings.HasPrefix(what, "Copying") {
-				runtime.Goexit() // nobody cleans up
-			}
-			return quiet(what, do)
-		})
-		r.t.Errorf("the client is alive: %v", err)
-	}()
-	<-gone
-	if a, err := r.App(r.ctx, "shop"); err != nil || len(a.Pauses.All()) != 1 {
-		r.t.Errorf("during the copy, the pauses are %v, %v", a.Pauses.All(), err)
-	}
-	time.Sleep(2 * time.Minute) // virtual
-	r.uses(from, "after the client has died")
 }
 
 // neverGoesBack tries everything that could start the app with the old data.

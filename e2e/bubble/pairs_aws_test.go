@@ -105,7 +105,6 @@ func TestTheRackFinishesAMove(t *testing.T) {
 
 		_, err = r.tries("slipway resources move database --to aws -y -a shop --timeout 2s")
 		r.refused(err, "slipway apps operations watch")
-		r.fails(api.CodeConflict, "database is moving to AWS")(r.Move(r.ctx, "shop", "database", managed.ToAWS, quiet))
 		r.restartServer()
 		time.Sleep(2 * time.Minute) // virtual time
 		r.uses(managed.ToAWS, "without a client")
@@ -125,28 +124,5 @@ func TestTheRackFinishesAMove(t *testing.T) {
 		time.Sleep(time.Minute)                // virtual time
 		r.must(r.ResumeApp(r.ctx, "shop", "")) // a user's pause stays, whatever its page says
 		r.uses(managed.ToRack, "after the move back")
-	})
-}
-
-// TestTheRulesProtectAMoveThatItsClientDrives, as clients of version 0.4 do.
-func TestTheRulesProtectAMoveThatItsClientDrives(t *testing.T) {
-	withAWS(t, 1, func(s *ledgerApp) {
-		s.open("by a client", true)
-		s.must(s.Move(s.ctx, "shop", "usual", managed.ToAWS, func(what string, do func() (string, error)) error {
-			if strings.HasPrefix(what, "Comparing") {
-				s.types("slipway operations", "move usual to AWS")
-				for _, kind := range []api.OperationKind{api.OpRun, api.OpPassword, api.OpBuild} {
-					s.fails(api.CodeConflict, "usual is moving to AWS")(nil, s.begin(kind, true))
-				}
-			}
-			return quiet(what, do)
-		}))
-		s.checkAtAWS()
-		all, err := s.Operations(s.ctx, "shop", true)
-		if !slices.ContainsFunc(all, func(op api.Operation) bool {
-			return op.Kind == api.OpAWSMove && op.Status == api.OperationDone
-		}) {
-			s.errorf("the operations are %+v, %v", all, err)
-		}
 	})
 }

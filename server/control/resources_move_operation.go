@@ -2,7 +2,6 @@ package control
 
 import (
 	"context"
-	"time"
 
 	"slipway/api"
 	"slipway/api/managed"
@@ -52,31 +51,12 @@ func begunMove(v *state.View, cmd state.BeginAWSMove) *managed.Move {
 		return nil
 	}
 	for _, op := range a.Operations.All() {
-		driven := op.Kind == api.OpAWSMove && op.Ended.IsZero() && op.Failure == "" && !op.ByClient
+		driven := op.Kind == api.OpAWSMove && op.Ended.IsZero() && op.Failure == ""
 		if op.ID == cmd.Operation || driven && op.Resource == cmd.Resource && op.To == cmd.To {
 			return &managed.Move{Name: op.Resource, RackDrives: true, Operation: op}
 		}
 	}
 	return nil
-}
-
-// admitClientStep applies the rules of operations to a client that takes each step of a move itself. Its operation
-// begins when it stops the app.
-func (s *Server) admitClientStep(ctx context.Context, m *move, r *pb.MoveResourceRequest) error {
-	open := m.app.Operations.Open()
-	switch step := managed.MoveStep(r.GetStep()); {
-	case step == "" || !m.RackDrives || open != nil && open.ByClient:
-		return nil
-	case open != nil:
-		return checkRule(m.v, api.OpAWSMove, m.app)
-	case step != managed.MoveStop || m.Done || m.Waiting != "":
-		return nil
-	}
-	req := s.request(ctx, r.GetRequestId())
-	_, err := s.propose(ctx, req, "begin", state.BeginAWSMove{
-		App: m.app.Name, Operation: req.ids.Operation(), Resource: m.Name, To: r.GetTo(), ByClient: true,
-	})
-	return err
 }
 
 // moveSteps implements moves.Steps.
@@ -92,16 +72,18 @@ func (c moveSteps) Take(
 	if err != nil {
 		return nil, err
 	}
-	return &m.Move, c.s.takeMoveStep(ctx, m, r)
+	switch step {
+	case managed.MoveCreate:
+		err = c.s.createToMove(ctx, m, r)
+	case managed.MoveStop:
+		err = c.s.stopToMove(ctx, m, r)
+	case managed.MoveSwitch:
+		err = c.s.changeToMove(ctx, m, r)
+	}
+	return &m.Move, err
 }
 
 // Undo implements moves.Steps.
 func (c moveSteps) Undo(ctx context.Context, app api.AppName, why string) error {
 	return c.s.undoMove(ctx, app, request{actor: "slipway resources move", reason: why, ids: api.NewIDs(c.s.cfg.Rand())})
-}
-
-// ClientSeen implements moves.Steps.
-func (c moveSteps) ClientSeen(app api.AppName) (last time.Time, now bool) {
-	last, _, now = c.s.movers.Of(app)
-	return last, now
 }

@@ -179,11 +179,3 @@ func (s *Server) changeToMove(ctx context.Context, m *move, r *pb.MoveResourceRe
 	}
 	return s.deployOnceMore(ctx, changed, s.request(ctx, r.GetRequestId()), "moves "+string(m.Name))
 }
-
-// moveBack deploys the app as it was, unless it uses the new database or is about to.
-func (s *Server) moveBack(ctx context.Context, m *move, r *pb.MoveResourceRequest) error {
-	if m.Done {
-		return nil
-	}
-	return s.undoMove(ctx, m.app.Name, s.request(ctx, r.GetRequestId()))
-}

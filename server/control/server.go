@@ -12,7 +12,6 @@ import (
 	"slipway/server/releases"
 	"slipway/server/secrets"
 	"slipway/server/sharedenv"
-	"slipway/server/term"
 	"slipway/server/watch"
 	"slipway/source/uploads"
 )
@@ -39,8 +38,6 @@ type Server struct {
 	unpacking chan struct{}
 	// claims has the request IDs of the commands that claimCommand is recording right now.
 	claims sync.Map
-	// movers knows when clients last worked on the move of a database.
-	movers term.Presences
 }
 
 // New returns a Server.

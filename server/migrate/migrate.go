@@ -35,6 +35,7 @@ type migration struct {
 // migrations run in this order, and each sees the result of the ones before it.
 var migrations = []migration{
 	{state.FormatV05, "record which sizes are defaults", markDefaults},
+	{state.FormatV05, "take over the moves that a client was driving", takeOverMoves},
 }
 
 // Run applies the migrations that the rack's format allows. The leader calls it before it decides anything else, when

@@ -104,8 +104,7 @@ func (r Runner) runScript(ctx context.Context, m *managed.Move, stage api.AppSta
 	return err
 }
 
-// undo deploys the app with its old database, and then ends the move. If the app does not start, watchAbandoned keeps
-// trying.
+// undo deploys the app with its old database, and then ends the move. If the app does not start, restart keeps trying.
 func (r Runner) undo(ctx context.Context, v *state.View, a *api.App, op api.AppOperation) error {
 	end := state.EndAppOperation{App: a.Name, Operation: op.ID}
 	switch {

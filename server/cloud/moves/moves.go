@@ -1,7 +1,6 @@
 // Package moves takes each move of a database to or from AWS to its end, or undoes it.
 //
-// next.go decides, and drive.go acts. Older clients ask for each step themselves, and abandoned.go cleans up after
-// them.
+// next.go decides, and drive.go acts. stranded.go restarts an app that a move has left stopped.
 package moves
 
 import (
@@ -22,8 +21,6 @@ type Steps interface {
 	Take(ctx context.Context, app api.AppName, op *api.AppOperation, step managed.MoveStep) (*managed.Move, error)
 	// Undo deploys an app as it was before a move changed it.
 	Undo(ctx context.Context, app api.AppName, why string) error
-	// ClientSeen returns when a client last asked about a move in an app, and whether one is asking now.
-	ClientSeen(app api.AppName) (last time.Time, now bool)
 }
 
 // Runner is the leader's loop.
@@ -42,18 +39,22 @@ const lookEvery = time.Second
 
 // Run advances all moves until ctx ends. Only the leader runs it.
 func (r Runner) Run(ctx context.Context) error {
-	defer term.Beside(ctx, r.watchAbandoned)()
+	defer term.Beside(ctx, func(ctx context.Context) {
+		term.Each(ctx, r.Store, term.Work[api.AppName, api.AppName]{
+			Wanted: stranded, Rest: lookEvery, Do: r.restart, Failed: "app not restarted after a move", Log: r.Log,
+		})
+	})()
 	term.Each(ctx, r.Store, term.Work[api.AppName, *api.App]{
-		Wanted: driven, Same: sameMove, Rest: term.AppsRest, Do: r.drive, Failed: "move not advanced", Log: r.Log,
+		Wanted: moving, Same: sameMove, Rest: term.AppsRest, Do: r.drive, Failed: "move not advanced", Log: r.Log,
 	})
 	return nil
 }
 
-// driven returns the apps with a move that the rack drives.
-func driven(v *state.View) map[api.AppName]*api.App {
+// moving returns the apps with a move in progress.
+func moving(v *state.View) map[api.AppName]*api.App {
 	open := map[api.AppName]*api.App{}
 	for a := range v.Apps() {
-		if op := a.Operations.Open(); op != nil && op.Kind == api.OpAWSMove && !op.ByClient {
+		if op := a.Operations.Open(); op != nil && op.Kind == api.OpAWSMove {
 			open[a.Name] = a
 		}
 	}

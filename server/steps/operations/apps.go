@@ -74,8 +74,6 @@ func OfApp(v *state.View, a *api.App, record *api.AppOperation) api.Operation {
 	case record.Failure != "":
 		op.Doing = "starting the app as it was"
 		op.Message = record.Failure
-	case record.ByClient:
-		op.Doing = "following the steps of its client"
 	default:
 		op.Doing = appStages[record.Stage]
 		op.Step = slices.Index(record.Stages(), record.Stage) + 1
@@ -89,7 +87,7 @@ func heldAppOperation(v *state.View, a *api.App, record *api.AppOperation) *api.
 	if d, ok := v.Deployment(a.Deployment); ok && !d.Status.Ended() && (record.Exclusive || record.Failure != "") {
 		return heldDeployment(v, d)
 	}
-	if record.Stage != api.AppPreparing || record.ByClient || record.Failure != "" {
+	if record.Stage != api.AppPreparing || record.Failure != "" {
 		return nil
 	}
 	if c, ok := v.Cloud(); ok && record.Kind == api.OpAWSMove {

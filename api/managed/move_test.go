@@ -1,4 +1,4 @@
-package client
+package managed
 
 import (
 	"slices"
@@ -7,8 +7,8 @@ import (
 	"slipway/api"
 )
 
-// TestSame: two databases are the same if they have the same tables, in any order, with the same numbers of rows.
-func TestSame(t *testing.T) {
+// TestSameTables: two databases are the same if they have the same tables, in any order, with the same numbers of rows.
+func TestSameTables(t *testing.T) {
 	for _, c := range []struct {
 		out  string
 		code api.Code
@@ -23,7 +23,7 @@ func TestSame(t *testing.T) {
 		{"a|1\n", api.CodeInternal, nil},
 		{"", api.CodeInternal, nil},
 	} {
-		if got, err := Same(c.out); !slices.Equal(got, c.want) || api.CodeOf(err) != c.code {
+		if got, err := SameTables(c.out); !slices.Equal(got, c.want) || api.CodeOf(err) != c.code {
 			t.Errorf("%q: %q, %v", c.out, got, err)
 		}
 	}
