@@ -33,8 +33,3 @@ type DeletedData struct {
 	App     AppName `json:"app"`
 	Summary string  `json:"summary"`
 }
-
-// Disposable reports whether nothing is lost when data of this kind is deleted.
-func (k DiskKind) Disposable() bool {
-	return k == DiskGarbage || k == DiskBuildCache || k == DiskUnpacked
-}

@@ -159,11 +159,6 @@ func (t Token) Scope() (names []string) {
 	return names
 }
 
-// Grants returns all roles of a token, the highest first.
-func (t Token) Grants() []Access {
-	return append([]Access{{Role: t.Role, Apps: t.Apps, Teams: t.Teams}}, t.Also...)
-}
-
 // Seen returns the token with all that it reaches in any role.
 func (t Token) Seen() Token {
 	for _, g := range t.Also {

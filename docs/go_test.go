@@ -2,6 +2,7 @@ package docs
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -55,6 +56,41 @@ func TestImportFromGo(t *testing.T) {
 		"GOFLAGS=-modcacherw", "GOWORK=off")
 	out, err := c.CombinedOutput()
 	if err != nil || !bytes.Contains(out, []byte("\nslipway/api/client\n")) {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// TestGoExampleCompiles builds the code in docs/reference/go.md, which later releases promise to keep compatible.
+func TestGoExampleCompiles(t *testing.T) {
+	need.Time(t)
+	t.Parallel()
+	page, err := os.ReadFile("reference/go.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	example := regexp.MustCompile("(?s)```go\n(.*?)```").FindSubmatch(page)
+	if example == nil {
+		t.Fatal("go.md has no example")
+	}
+	const frame = `package tool
+
+import (
+	"context"
+
+	"slipway/api"
+	"slipway/api/client"
+)
+
+func run(ctx context.Context, trust, token string, use func([]api.AppInfo, error) error) error {
+%s
+	return use(apps, err)
+}
+`
+	file := filepath.Join(t.TempDir(), "tool.go")
+	if err := os.WriteFile(file, fmt.Appendf(nil, frame, example[1]), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if out, err := exec.Command("go", "build", file).CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -30,14 +30,9 @@ func (c *Client) GitConnections(ctx context.Context, app api.AppName) ([]api.Git
 	return many[api.GitInfo](c.rpc.ListGit(ctx, &pb.AppRequest{App: string(app)}))
 }
 
-// ConnectGit lets an app follow a branch, or replaces the settings of its connection. The head is deployed.
-func (c *Client) ConnectGit(ctx context.Context, app api.AppName, s api.GitSettings) (api.GitInfo, error) {
-	return c.ConnectGitWithToken(ctx, app, s, "")
-}
-
-// ConnectGitWithToken is ConnectGit for a private repository with an HTTPS URL. The token is TOKEN or USER:TOKEN, and
-// replaces the one that the connection has; "" keeps that one.
-func (c *Client) ConnectGitWithToken(
+// ConnectGit lets an app follow a branch, or replaces the settings of its connection. The head is deployed. The token
+// is for a private repository with an HTTPS URL, and is TOKEN or USER:TOKEN; "" keeps the one that the connection has.
+func (c *Client) ConnectGit(
 	ctx context.Context, app api.AppName, s api.GitSettings, token string,
 ) (api.GitInfo, error) {
 	return one[api.GitInfo](c.rpc.ConnectGit(ctx,

@@ -79,13 +79,8 @@ func (c *Client) BeginRestore(ctx context.Context, app api.AppName, r RestoreReq
 }
 
 // BeginClone begins to clone an app. The rack fills, deploys and scales the clone. If it fails before the deployment,
-// the clone is deleted.
-func (c *Client) BeginClone(ctx context.Context, r api.CloneRequest) (api.Operation, error) {
-	return c.BeginCloneWith(ctx, r, nil)
-}
-
-// BeginCloneWith is BeginClone with variables that replace those of the origin. An empty value removes a variable.
-func (c *Client) BeginCloneWith(ctx context.Context, r api.CloneRequest, env map[string]string) (api.Operation, error) {
+// the clone is deleted. The variables in env replace those of the origin, and an empty value removes a variable.
+func (c *Client) BeginClone(ctx context.Context, r api.CloneRequest, env map[string]string) (api.Operation, error) {
 	asked := &pb.CloneAppRequest{
 		App: string(r.Name), Origin: string(r.Origin), Team: string(r.Team), Data: r.Data, Confined: r.Confined,
 		ShareData: r.ShareData, SendMail: r.SendMail, Env: env, RequestId: requestID(),

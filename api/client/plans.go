@@ -11,15 +11,8 @@ import (
 func WithConsent(ctx context.Context, c api.Consent) context.Context { return pb.WithConsent(ctx, c) }
 
 // PlanDeployment returns what deploying a manifest would do if the variables in set were set first. It changes nothing.
-// The result has no Plan if the caller may not read the app's variables.
+// held is as in Build, and may be nil. The result has no Plan if the caller may not read the app's variables.
 func (c *Client) PlanDeployment(
-	ctx context.Context, app api.AppName, manifest string, set map[string]string,
-) (api.WhatIf, error) {
-	return c.PlanHeldDeployment(ctx, app, manifest, nil, set)
-}
-
-// PlanHeldDeployment is PlanDeployment for a manifest that the rack would hold. held is that of Build, and may be nil.
-func (c *Client) PlanHeldDeployment(
 	ctx context.Context, app api.AppName, manifest string, held *api.Held, set map[string]string,
 ) (api.WhatIf, error) {
 	r := &pb.WhatIfRequest{App: string(app), Change: &pb.WhatIfRequest_Deploy{Deploy: manifest}, Plan: true, Set: set}

@@ -188,15 +188,6 @@ func (i *Identity) Name() Name { return i.held().name }
 // Trust returns the trusted CAs, in PEM.
 func (i *Identity) Trust() []byte { return bytes.Clone(i.held().trust) }
 
-// Chain returns the certificate and its issuer, in PEM.
-func (i *Identity) Chain() []byte {
-	var out []byte
-	for _, der := range i.held().cert.Certificate {
-		out = append(out, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...)
-	}
-	return out
-}
-
 // Life returns the start and the end of the certificate's validity.
 func (i *Identity) Life() (from, until time.Time) {
 	leaf := i.held().cert.Leaf

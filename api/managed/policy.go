@@ -43,9 +43,6 @@ func Partition(region string) string {
 	return "aws"
 }
 
-// LeastPolicy is LeastPolicyIn for the usual regions.
-func LeastPolicy() Policy { return LeastPolicyIn("") }
-
 // LeastPolicyIn returns the fewest rights with which everything works in a region. The rack can change only what begins
 // with Prefix or has one of its tags, and read only values in its own folder.
 func LeastPolicyIn(region string) Policy {

@@ -67,10 +67,6 @@ func (r Reference) Region() string {
 	return secretRule.FindStringSubmatch(r.Name)[2]
 }
 
-// OwnedBy reports whether the value is in the folder that is named after an app. That alone gives the app no right to
-// the value: see api.App.Folders.
-func (r Reference) OwnedBy(app api.AppName) bool { return r.In(valuesFolder + "/" + string(app) + "/") }
-
 // In reports whether the value is in a folder, such as "slipway/shop/".
 func (r Reference) In(folder string) bool {
 	if r.Secret {

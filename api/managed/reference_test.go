@@ -24,8 +24,8 @@ func TestReferences(t *testing.T) {
 		"@secret:" + arn + "prod/db-AbCdEf":      {Reference{Secret: true, Name: arn + "prod/db-AbCdEf"}, "eu-west-2", false},
 	} {
 		got, err := ReadReference(text)
-		if err != nil || got != want.Reference || got.Region() != want.region || got.OwnedBy("shop") != want.owned || !IsReference(text) {
-			t.Errorf("%s: %+v in %q, %v, owned %v", text, got, got.Region(), err, got.OwnedBy("shop"))
+		if err != nil || got != want.Reference || got.Region() != want.region || got.In("slipway/shop/") != want.owned || !IsReference(text) {
+			t.Errorf("%s: %+v in %q, %v, owned %v", text, got, got.Region(), err, got.In("slipway/shop/"))
 		}
 	}
 	for _, bad := range []string{"@ssm:", "@ssm:/", "@ssm:a/b", "@ssm:/a b", "@ssm:/a:3", "@secret:", "@secret:db#", "@secret:a b",

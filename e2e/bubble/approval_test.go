@@ -90,7 +90,7 @@ func (g *gated) sets(by *client.Client, name, value string) api.ReleaseID {
 func (g *gated) connects(by *client.Client, app api.AppName, s api.GitSettings) {
 	g.t.Helper()
 	s.Repository = "acme/shop"
-	g.must(by.ConnectGit(g.ctx, app, s))
+	g.must(by.ConnectGit(g.ctx, app, s, ""))
 	g.settle()
 }
 
@@ -494,7 +494,7 @@ var appEntrances = []approvalEntrance{
 		taken := g.fails(api.CodeConflict, string(production))
 		taken(g.dev.CreateApp(g.ctx, production))
 		taken(g.dev.UndeleteApp(g.ctx, string(production)))
-		taken(g.dev.BeginClone(g.ctx, api.CloneRequest{Origin: "staging", Name: production}))
+		taken(g.dev.BeginClone(g.ctx, api.CloneRequest{Origin: "staging", Name: production}, nil))
 		taken(g.dev.RenameApp(g.ctx, "staging", production))
 		g.unchanged()
 	}},
@@ -621,15 +621,15 @@ func TestADeployerCannotApproveCommitsOfTheirOwnURL(t *testing.T) {
 		}
 		// Only an admin can let the rack reach a server on loopback. The deployer then chooses a branch there.
 		first := s.Commit("own", "First", "slipway.yml", edition(1))
-		r.must(r.ConnectGit(r.ctx, production, api.GitSettings{Repository: address}))
+		r.must(r.ConnectGit(r.ctx, production, api.GitSettings{Repository: address}, ""))
 		held(first)
 		s.Git("own", "", "checkout", "-b", "own")
 		second := s.Commit("own", "Second", "slipway.yml", edition(2))
 		own := api.GitSettings{Repository: address, Branch: "own"}
-		r.must(dev.ConnectGit(r.ctx, production, own))
+		r.must(dev.ConnectGit(r.ctx, production, own, ""))
 		r.fails(api.CodeDenied, "you chose its git source")(dev.Approve(r.ctx, production, held(second)))
 
-		r.must(r.ConnectGit(r.ctx, production, own))
+		r.must(r.ConnectGit(r.ctx, production, own, ""))
 		r.fails(api.CodeDenied, "has a part in")(dev.Approve(r.ctx, production, held(second)))
 		third := s.Commit("own", "Third", "slipway.yml", edition(3))
 		r.must(dev.Approve(r.ctx, production, held(third)))
@@ -647,7 +647,7 @@ func TestWhoStartsACIJobCannotApproveItsGitDeployment(t *testing.T) {
 			Jobs: &api.JobRule{Host: api.JobGitHub, Issuer: ci.Issuer(), RepositoryID: "74",
 				Refs: []string{"refs/heads/main"}}}))
 		first := s.Commit("shop", "First", "slipway.yml", edition(1))
-		r.must(r.ConnectGit(r.ctx, production, api.GitSettings{Repository: s.HTTP + "/shop"}))
+		r.must(r.ConnectGit(r.ctx, production, api.GitSettings{Repository: s.HTTP + "/shop"}, ""))
 		r.runBecomes(production, first, api.RunLive)
 		r.must(nil, r.SetPipeline(r.ctx, production, api.Pipeline{Approval: true}))
 		s.Git("shop", "", "checkout", "-b", "own")

@@ -53,7 +53,7 @@ func TestChecksThatCannotBeReadStopOnlyWhoWaitsForThem(t *testing.T) {
 		})
 		f.connect(api.GitSettings{Wait: true})
 		r.must(r.CreateApp(r.ctx, "staging"))
-		r.must(r.ConnectGit(r.ctx, "staging", api.GitSettings{Repository: "acme/shop"}))
+		r.must(r.ConnectGit(r.ctx, "staging", api.GitSettings{Repository: "acme/shop"}, ""))
 		f.troubled("read the checks")
 		commit := f.push(version(2))
 		r.await("the next commit in staging", 5*time.Minute, func() bool {

@@ -24,7 +24,7 @@ func TestACloneOrTestNeedsConsentToUseTheDataOfItsApp(t *testing.T) {
 		refused := r.fails(api.CodeConflict, "through WHAT;")
 		refused(r.tries("slipway apps clone shop --name staging --with-data"))
 		refused(r.tries("slipway apps clone shop --name staging --closed"))
-		refused(r.BeginClone(r.ctx, api.CloneRequest{Origin: "shop", Name: "staging"}))
+		refused(r.BeginClone(r.ctx, api.CloneRequest{Origin: "shop", Name: "staging"}, nil))
 		r.fails(api.CodeNotFound, "staging")(r.App(r.ctx, "staging"))
 		refused(r.tries("slipway test --release v2 -a shop"))
 

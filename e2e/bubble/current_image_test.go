@@ -277,7 +277,7 @@ func gitImageEntrances() []imageEntrance {
 	commit := func(n int) string { return fmt.Sprintf("%s# %d\n", taggedApp, n) }
 	connect := func(x *pullingRack, app api.AppName) {
 		x.must(x.CreateApp(x.ctx, app))
-		x.must(x.ConnectGit(x.ctx, app, api.GitSettings{Repository: "acme/shop"}))
+		x.must(x.ConnectGit(x.ctx, app, api.GitSettings{Repository: "acme/shop"}, ""))
 	}
 	connected := func(x *pullingRack) {
 		first := x.git.push(commit(0))

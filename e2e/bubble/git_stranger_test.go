@@ -61,7 +61,7 @@ func (r *rack) runOf(app api.AppName, commit string, status api.GitRunStatus, te
 func (r *rack) connectURL(app api.AppName, team api.TeamName, address string) api.GitInfo {
 	r.t.Helper()
 	r.must(r.CreateTeamApp(r.ctx, app, team))
-	g, err := r.ConnectGit(r.ctx, app, api.GitSettings{Repository: address})
+	g, err := r.ConnectGit(r.ctx, app, api.GitSettings{Repository: address}, "")
 	r.must(nil, err)
 	return g
 }

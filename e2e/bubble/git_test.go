@@ -21,7 +21,7 @@ func version(n int) string { return manifest(1, fmt.Sprintf("    command: serve 
 func (f *forge) connect(s api.GitSettings) (commit string) {
 	commit, s.Repository = f.push(version(1)), "acme/shop"
 	f.r.must(f.r.CreateApp(f.r.ctx, "shop"))
-	f.r.must(f.r.ConnectGit(f.r.ctx, "shop", s))
+	f.r.must(f.r.ConnectGit(f.r.ctx, "shop", s, ""))
 	return commit
 }
 
@@ -84,7 +84,7 @@ func TestGitWebhooksAreOnlyHints(t *testing.T) {
 			!slices.Equal(b.Project.Remotes, []string{"127.0.0.1/acme/shop"}) || b.Project.Dir != "" {
 			t.Errorf("the build is of the project %+v: %v", b.Project, err)
 		}
-		r.must(r.ConnectGit(r.ctx, "shop", api.GitSettings{Repository: "http://127.0.0.1:3000/acme/shop.git"}))
+		r.must(r.ConnectGit(r.ctx, "shop", api.GitSettings{Repository: "http://127.0.0.1:3000/acme/shop.git"}, ""))
 		time.Sleep(time.Second) // virtual time
 		second, secret := f.push(version(2)), ""
 		f.with(func() { secret = f.secret })
@@ -236,7 +236,7 @@ func TestGitHostsAllowOnlySomeRepositories(t *testing.T) {
 			{"shop", api.GitSettings{Repository: "acme/shop", Dir: "../x"}, api.CodeInvalid},
 			{"shop", api.GitSettings{Repository: "acme/shop"}, ""},
 		} {
-			if _, err := bob.ConnectGit(r.ctx, c.app, c.set); api.CodeOf(err) != c.want {
+			if _, err := bob.ConnectGit(r.ctx, c.app, c.set, ""); api.CodeOf(err) != c.want {
 				t.Errorf("%+v: %v", c, err)
 			}
 		}

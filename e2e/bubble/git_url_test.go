@@ -83,7 +83,7 @@ func TestGitByPublicURL(t *testing.T) {
 		r.must(r.CreateApp(r.ctx, "shop"))
 		bob := r.person("bob", "deployer")
 		defer bob.Close()
-		_, err := bob.ConnectGit(r.ctx, "shop", api.GitSettings{Repository: address})
+		_, err := bob.ConnectGit(r.ctx, "shop", api.GitSettings{Repository: address}, "")
 		if api.CodeOf(err) != api.CodeDenied || s.Connections.Load() > 0 {
 			t.Errorf("a deployer has reached a local address: %v", err)
 		}
@@ -100,7 +100,7 @@ func TestGitByPublicURL(t *testing.T) {
 		r.runBecomes("shop", s.Commit("shop", "Later [skip ci]", "README", ""), api.RunSkipped)
 
 		s.Git("shop", "", "tag", "-m", "One", "v1", first)
-		r.must(bob.ConnectGit(r.ctx, "shop", api.GitSettings{Repository: address, Tag: "v*"}))
+		r.must(bob.ConnectGit(r.ctx, "shop", api.GitSettings{Repository: address, Tag: "v*"}, ""))
 		r.mentions("the tag", r.runBecomes("shop", first, api.RunLive).Runs[0].Tag, "v1")
 		r.types("slipway git deploy -a shop", "live")
 	})

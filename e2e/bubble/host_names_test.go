@@ -296,7 +296,7 @@ func nameEntrances() []hostEntrance {
 			return errorOf(b.RenameApp(b.ctx, "past", api.AppName(name)))
 		}},
 		{"BeginClone", redNames, func(b *rival, name string) error {
-			return errorOf(b.BeginClone(b.ctx, api.CloneRequest{Origin: "past", Name: api.AppName(name)}))
+			return errorOf(b.BeginClone(b.ctx, api.CloneRequest{Origin: "past", Name: api.AppName(name)}, nil))
 		}},
 		{"ApplyRack", redNames, func(b *rival, name string) error {
 			file := rackfile.File{Version: 1, Apps: map[string]rackfile.App{name: {}}}
@@ -323,7 +323,7 @@ func gitRunEntrances() []hostEntrance {
 		{"the poll of a repository", some, pushes(func(*rival) error { return nil })},
 		{"DeployGit", some, pushes(func(b *rival) error { return errorOf(b.DeployBranch(b.ctx, "shop", "")) })},
 		{"ConnectGit", some, pushes(func(b *rival) error {
-			return errorOf(b.admin.ConnectGit(b.ctx, "shop", api.GitSettings{Repository: "acme/shop"}))
+			return errorOf(b.admin.ConnectGit(b.ctx, "shop", api.GitSettings{Repository: "acme/shop"}, ""))
 		})},
 		{"SetPreviews", []string{"shop-pr-1"}, func(b *rival, _ string) error {
 			b.must(nil, b.admin.EnablePreviews(b.ctx, "shop", api.PreviewSettings{}, nil, nil))

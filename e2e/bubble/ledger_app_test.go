@@ -210,7 +210,7 @@ func (s *ledgerApp) start(b *begun, v api.VolumeStatus, whole bool) (err error) 
 		return err
 	case api.OpClone:
 		name := api.AppName(fmt.Sprintf("twin%d-%d", s.rounds, len(s.begun)))
-		b.Operation, err = s.BeginClone(s.ctx, api.CloneRequest{Origin: "shop", Name: name, Data: true})
+		b.Operation, err = s.BeginClone(s.ctx, api.CloneRequest{Origin: "shop", Name: name, Data: true}, nil)
 		return err
 	case api.OpDrain:
 		b.App, b.ID = "", api.OperationID(v.Current.Node)

@@ -155,7 +155,7 @@ func TestTheSameRequestTwiceBeginsOneOperation(t *testing.T) {
 			t.Errorf("%d generations, and the backups %+v, %v", v.Generations, backups, err)
 		}
 		s.must(again.PruneVolume(ctx, "shop", v.ID, 1))
-		clone, err := again.BeginClone(ctx, api.CloneRequest{Origin: "shop", Name: "twin", Data: true})
+		clone, err := again.BeginClone(ctx, api.CloneRequest{Origin: "shop", Name: "twin", Data: true}, nil)
 		s.must(nil, err)
 		if clone, err = again.CancelOperation(ctx, &clone); err != nil || clone.Status != api.OperationCancelled {
 			t.Errorf("%+v, %v", clone, err)
@@ -353,7 +353,7 @@ func TestOperationsAreOnlyForWhoReachesTheirApp(t *testing.T) {
 		s.fails(api.CodeNotFound, "not found")(blue.Operation(s.ctx, "", op.ID))
 		s.fails(api.CodeNotFound, "not found")(blue.CancelOperation(s.ctx, &api.Operation{App: "blog", ID: op.ID}))
 		s.fails(api.CodeDenied, "")(blue.CancelOperation(s.ctx, &op))
-		s.fails(api.CodeDenied, "does not reach")(blue.BeginClone(s.ctx, api.CloneRequest{Origin: "shop", Name: "mine"}))
+		s.fails(api.CodeDenied, "does not reach")(blue.BeginClone(s.ctx, api.CloneRequest{Origin: "shop", Name: "mine"}, nil))
 		deployer, drain := s.person("dora", api.RoleDeployer), api.Operation{ID: api.OperationID(s.data("shop", false).Current.Node)}
 		s.fails(api.CodeDenied, "administer")(deployer.CancelOperation(s.ctx, &drain))
 		drain.App = "shop"

@@ -170,13 +170,13 @@ func TestPlanOfADryRunMatchesTheDeployment(t *testing.T) {
 			return all
 		}
 		for _, text := range []string{manifest(1, ""), manifest(1, ""), manifest(2, ""), version(2), manifest(1, volume)} {
-			dry, err := r.PlanDeployment(r.ctx, "shop", text, nil)
+			dry, err := r.PlanDeployment(r.ctx, "shop", text, nil, nil)
 			r.must(nil, err)
 			if got, want := actions(dry.Plan), actions(r.deploy("shop", text).Plan); len(got) == 0 || !slices.Equal(got, want) {
 				t.Errorf("the dry run says %q, and the deployment %q", got, want)
 			}
 		}
-		if w, _ := r.person("vic", api.RoleViewer).PlanDeployment(r.ctx, "shop", version(1), nil); w.Plan != nil {
+		if w, _ := r.person("vic", api.RoleViewer).PlanDeployment(r.ctx, "shop", version(1), nil, nil); w.Plan != nil {
 			t.Errorf("a viewer can compare variables: %+v", w.Plan)
 		}
 		r.types("slipway apps stop shop")

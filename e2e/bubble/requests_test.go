@@ -91,7 +91,7 @@ func (r *rack) appsOfEverySource(f *forge) []api.AppName {
 	}))
 	f.push(bare(1, ""))
 	f.propose(1, 1, bare(2, ""))
-	r.must(r.ConnectGit(r.ctx, "git", api.GitSettings{Repository: "acme/shop"}))
+	r.must(r.ConnectGit(r.ctx, "git", api.GitSettings{Repository: "acme/shop"}, ""))
 	r.must(nil, r.EnablePreviews(r.ctx, "git", api.PreviewSettings{}, nil, nil))
 	for _, app := range []api.AppName{"detected", "git", "git-pr-1"} {
 		r.statusIs(app, "running")

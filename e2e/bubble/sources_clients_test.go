@@ -35,7 +35,7 @@ func TestAllClientsReadASourceAlike(t *testing.T) {
 				defer f.stop()
 				commit := f.push(files.commit())
 				r.must(r.CreateApp(r.ctx, "shop"))
-				r.must(r.ConnectGit(r.ctx, "shop", api.GitSettings{Repository: "acme/shop"}))
+				r.must(r.ConnectGit(r.ctx, "shop", api.GitSettings{Repository: "acme/shop"}, ""))
 				r.uploadInConsole(address, "console", files)
 				r.uploadWithCurl(address, "curl", files)
 				r.deploySource("cli", files)

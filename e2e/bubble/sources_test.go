@@ -92,7 +92,7 @@ func TestPushesFollowTheSourceAndKeepItsKind(t *testing.T) {
 		files := sourceFiles{"Dockerfile": plainDockerfile, "Procfile": "web: serve\n"}
 		first := f.push(files.commit())
 		r.must(r.CreateApp(r.ctx, "shop"))
-		r.must(r.ConnectGit(r.ctx, "shop", api.GitSettings{Repository: "acme/shop"}))
+		r.must(r.ConnectGit(r.ctx, "shop", api.GitSettings{Repository: "acme/shop"}, ""))
 		f.becomes(first, api.RunLive, "success")
 		r.types("slipway resources add postgres -a shop")
 		r.retype("shop", "services:", nightlyTimer+"services:")

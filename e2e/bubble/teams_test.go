@@ -81,7 +81,7 @@ func TestTeamsSeeAndReachOnlyTheirApps(t *testing.T) {
 			t.Error("a variable from before has opened the resource of another team")
 		}
 		r.fails(api.CodeDenied, "does not reach")(blue.App(r.ctx, "shop"))
-		r.fails(api.CodeDenied, "does not reach")(blue.BeginClone(r.ctx, api.CloneRequest{Origin: "shop", Name: "copy"}))
+		r.fails(api.CodeDenied, "does not reach")(blue.BeginClone(r.ctx, api.CloneRequest{Origin: "shop", Name: "copy"}, nil))
 		r.fails(api.CodeDenied, "not for team")(blue.CreateTeamApp(r.ctx, "spy", "red"))
 		r.fails(api.CodeDenied, "allow list")(red.CreateApp(r.ctx, "later"))
 
@@ -154,7 +154,7 @@ func TestTeamsStayWithinTheirQuota(t *testing.T) {
 			return red.CreateBuild(r.ctx, "shop", client.Build{Manifest: text, ManifestFile: "convox.yml", Options: api.BuildOptions{Promote: true}})
 		}
 		r.fails(api.CodeExhausted, full)(build(sized(2, "")))
-		r.fails(api.CodeExhausted, full)(red.BeginClone(r.ctx, api.CloneRequest{Origin: "shop", Name: "copy"}))
+		r.fails(api.CodeExhausted, full)(red.BeginClone(r.ctx, api.CloneRequest{Origin: "shop", Name: "copy"}, nil))
 		r.fails(api.CodeExhausted, "priority 100")(build(sized(1, "    priority: 100\n")))
 		r.fails(api.CodeConflict, "no NFS directory")(build(sized(1, "    volumeOptions:\n      - nfs: {server: files.test, path: /blue, mountPath: /data}\n")))
 		for _, change := range []client.WhatIf{{Scale: map[api.ServiceName]int{"web": 2}}, {Deploy: sized(2, "")}} {

@@ -36,7 +36,7 @@ func (l *call) clone() (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	_, err = l.rack.BeginCloneWith(l, api.CloneRequest{
+	_, err = l.rack.BeginClone(l, api.CloneRequest{
 		Origin: l.app(), Name: name, Expires: at, Data: l.checked("data"), ShareData: l.checked("share"),
 	}, env)
 	return outcome{To: appPath(name, ""), Says: fmt.Sprintf("Created %s. The rack is now setting it up and deploying it.",

@@ -121,7 +121,7 @@ func askConnectGit(l *call) (*form, error) {
 				Branch: l.field("branch"), Dir: l.field("dir"), Manifest: l.field("manifest"), Paths: l.lines("paths"),
 				Wait: l.checked("wait"), Checks: l.lines("checks"), Ignore: l.lines("ignore"), Tag: l.field("tag"),
 				HostKey: l.field("hostkey")}
-			now, err := l.rack.ConnectGitWithToken(l, l.app(), set, l.field(gitTokenField.Name))
+			now, err := l.rack.ConnectGit(l, l.app(), set, l.field(gitTokenField.Name))
 			if now.Reason == api.ReasonDeployKey {
 				return said(addDeployKey, err)
 			}

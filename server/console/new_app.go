@@ -246,7 +246,7 @@ func (l *call) newConnectedApp(host, repository string) (outcome, error) {
 			_, err = l.rack.ChangeManifest(l, app, changes...)
 		}
 		if err == nil {
-			g, err = l.rack.ConnectGitWithToken(l, app, api.GitSettings{Host: host, Repository: repository,
+			g, err = l.rack.ConnectGit(l, app, api.GitSettings{Host: host, Repository: repository,
 				Branch: l.field("branch"), Dir: l.field("dir"), Manifest: l.field("file"), HostKey: l.field("hostkey")},
 				l.field(gitTokenField.Name))
 		}

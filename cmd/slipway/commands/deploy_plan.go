@@ -68,7 +68,7 @@ func (s CLI) dryRun(ctx context.Context, rack *client.Client, app api.AppName, d
 	if m.Compose != nil {
 		set = m.Compose.Set
 	}
-	w, err := rack.PlanHeldDeployment(ctx, app, m.Text, m.Held, set)
+	w, err := rack.PlanDeployment(ctx, app, m.Text, m.Held, set)
 	if err != nil {
 		return m.Explain(err)
 	}

@@ -112,7 +112,7 @@ func (s CLI) connectCommand() *cobra.Command {
 			var info api.GitInfo
 			set.Repository = args[0]
 			if err := s.Step("Connecting "+string(app), func() (string, error) {
-				info, err = rack.ConnectGitWithToken(ctx, app, set, token)
+				info, err = rack.ConnectGit(ctx, app, set, token)
 				return shell.OneLine(info.URL + ", " + info.Follows()), err
 			}); err != nil {
 				return err

@@ -101,7 +101,7 @@ func TestEveryCallIsAllowed(t *testing.T) {
 	route53 := func(a string) bool { return allows(servers, a, "") && documented("aws.md", a) }
 	allowed := map[string]func(action string) bool{
 		"server/cloud/aws": func(a string) bool {
-			return a == "sts:GetCallerIdentity" || allows(managed.LeastPolicy(), a, "") && allows(servers, a, "")
+			return a == "sts:GetCallerIdentity" || allows(managed.LeastPolicyIn(""), a, "") && allows(servers, a, "")
 		},
 		"server/cloud/kms": func(a string) bool { return documented("aws.md", a) }, // for a key of the admin
 		"agent/logdrains": func(a string) bool {

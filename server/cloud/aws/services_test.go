@@ -228,7 +228,7 @@ func (f *fakeAccount) redirect(t *testing.T, topic *state.ManagedResource) {
 func rights(t *testing.T, c *awsfake.Cloud, groups bool) {
 	t.Helper()
 	var allowed []string
-	for _, s := range managed.LeastPolicy().Statement {
+	for _, s := range managed.LeastPolicyIn("").Statement {
 		for _, action := range s.Action {
 			service, _, _ := strings.Cut(action, ":")
 			if slices.Contains([]string{"autoscaling", "elasticloadbalancing"}, service) == groups &&
