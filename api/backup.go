@@ -97,7 +97,7 @@ type BackupStore struct {
 	Changed   time.Time `json:"changed"`
 	// Notes are what the operator may want to change in the settings of the bucket. Only the answer to a change has them.
 	Notes []string `json:"notes,omitempty"`
-	// Recovery is nil if the rack is too old to come back from its bucket, or its upgrade is not finished.
+	// Recovery says how well the rack could come back from the bucket.
 	Recovery *Recovery `json:"recovery,omitempty"`
 }
 

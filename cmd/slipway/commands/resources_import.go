@@ -107,7 +107,7 @@ func (s CLI) importDump(
 		s.Say("Note: %s", shell.OneLine(op.Message))
 	}
 	s.sayKept(&now, string(name))
-	s.adviseRackBackup()
+	s.adviseRackBackup(ctx, rack)
 	return nil
 }
 

@@ -108,6 +108,6 @@ func (s CLI) followUpgrade(ctx context.Context, rack *client.Client, begun *api.
 		s.Say("%s and its data are kept for a day; to go back, without what is written from now on: %s", done.From,
 			undoCommand(begun.App, done.Resource, old.Number))
 	}
-	s.adviseRackBackup()
+	s.adviseRackBackup(ctx, rack)
 	return s.Print(done, shell.Nothing)
 }

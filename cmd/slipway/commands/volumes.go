@@ -159,7 +159,7 @@ func (s CLI) giveUpCommand() *cobra.Command {
 			}); err != nil {
 				return err
 			}
-			s.adviseRackBackup()
+			s.adviseRackBackup(ctx, rack)
 			s.Say("To see it start: slipway ps -a %s", v.App)
 			return s.Print(now, shell.Nothing)
 		},
@@ -206,11 +206,6 @@ func (s CLI) sayKept(v *api.VolumeStatus, name string) {
 		s.Say("The old data is kept on node %s for a day; to go back: %s", old.NodeName,
 			undoCommand(v.App, name, old.Number))
 	}
-}
-
-// adviseRackBackup follows a change of the generation in use.
-func (s CLI) adviseRackBackup() {
-	s.Say("Back up the rack now, because its older backups point to the replaced data: slipway rack backup FILE")
 }
 
 // volumesNamed returns the records that a name means: an ID or a service that shares them, else their own service or

@@ -62,7 +62,7 @@ func (s CLI) moveVolume(ctx context.Context, name, node string, yes bool) error 
 	if len(v.Older) > 0 && v.Older[0].Moved {
 		s.Say("Node %s keeps the old copy for a day.", v.Older[0].NodeName)
 	}
-	s.adviseRackBackup()
+	s.adviseRackBackup(ctx, rack)
 	return s.Print(v.VolumeRecord, shell.Nothing)
 }
 

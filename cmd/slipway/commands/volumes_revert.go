@@ -144,7 +144,7 @@ func (s CLI) revert(ctx context.Context, rack *client.Client, all []reversion) e
 			return err
 		}
 	}
-	s.adviseRackBackup()
+	s.adviseRackBackup(ctx, rack)
 	if len(records) == 1 {
 		return s.Print(records[0], shell.Nothing)
 	}
