@@ -102,7 +102,10 @@ func (v *View) AddressOf(host string) (*api.App, bool) {
 
 // belowLongerDomain reports whether a host is below a former domain of the rack that is itself below a domain.
 func (v *View) belowLongerDomain(host, domain string) bool {
-	return v.format >= FormatV06 && slices.ContainsFunc(v.rack.Former.All(), func(former string) bool {
+	if v.older().formerDomainsAreOpen() {
+		return false
+	}
+	return slices.ContainsFunc(v.rack.Former.All(), func(former string) bool {
 		return len(former) > len(domain) && strings.HasSuffix(host, "."+former)
 	})
 }

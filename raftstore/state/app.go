@@ -89,8 +89,8 @@ func (cmd CreateApp) apply(c *change) *api.Error {
 		return err
 	}
 	a.Created, a.NextRelease, a.Volumes = c.at, 1, c.volumeDirFor(a.Name)
-	a.NoFolder = c.Format() >= FormatV05 && !c.getsFolder(&a)
-	a.ShortAddresses = c.Format() >= FormatV05
+	a.NoFolder = !c.older().secretFoldersFollowNames() && !c.getsFolder(&a)
+	a.ShortAddresses = !c.older().appsLackShortAddresses()
 	c.saveApp(a)
 	c.bindNewApp(&a)
 	c.settleWaiting()

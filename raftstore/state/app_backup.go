@@ -186,7 +186,7 @@ type appBackupKind struct{ kept, before, clone bool }
 // saved.
 func (c *change) forgetOldAppBackups(app api.AppName) {
 	all, newer := c.AppBackups(app), map[appBackupKind]int{}
-	if c.Format() >= FormatV05 {
+	if !c.older().datesAreTrusted() {
 		slices.SortStableFunc(all, func(a, b api.AppBackup) int {
 			return misdatedLast(FromFuture(a.Created, c.at), FromFuture(b.Created, c.at))
 		})

@@ -21,7 +21,7 @@ type DeletedApp struct {
 	Builds   []api.Build   `json:"builds,omitempty"`
 	Services []api.Service `json:"services,omitempty"`
 	// VolumeProcesses are ended processes that record where the volumes are, one for each service and node, if it
-	// was deleted before FormatVolumes.
+	// was deleted before volumes had records.
 	VolumeProcesses []api.Process `json:"keepers,omitempty"`
 	Backups         []api.Backup  `json:"backups,omitempty"`
 	// Succeeded is set when another app has had the name since, and was deleted too.
@@ -30,7 +30,7 @@ type DeletedApp struct {
 	Domains []AddedDomain `json:"domains,omitzero" since:"12"`
 	// Channels are its channels, without what they were told.
 	Channels []Channel `json:"channels,omitzero" since:"12"`
-	// Volumes are the records of its volumes, if it was deleted in FormatVolumes or later.
+	// Volumes are the records of its volumes, unless it was deleted before volumes had records.
 	Volumes []*api.VolumeRecord `json:"volumes,omitempty"`
 	// Deployments are the ended deployments of its Releases.
 	Deployments []api.Deployment `json:"deployments,omitzero" since:"15"`
@@ -63,10 +63,10 @@ func (v *View) DeletedAppsNamed(app api.AppName) iter.Seq[*DeletedApp] {
 func VolumeDir(a *api.App) string { return cmp.Or(a.Volumes, string(a.Name)) }
 
 // PurgesVolumesOnDelete reports whether nodes remove the volumes of a deleted app with its processes.
-func (v *View) PurgesVolumesOnDelete() bool { return v.format < FormatUndelete }
+func (v *View) PurgesVolumesOnDelete() bool { return v.older().deletionIsFinal() }
 
 // VolumeProcesses returns the processes that record where an app has volumes: the oldest of a service on a node, or, if
-// copies have their own volumes, the oldest of each slot on a node. From FormatVolumes on, only Volumes knows.
+// copies have their own volumes, the oldest of each slot on a node. Once volumes have records, use Volumes.
 func (v *View) VolumeProcesses(app api.AppName) (keepers []*api.Process) {
 	type place struct {
 		service api.ServiceName
@@ -100,8 +100,11 @@ func (v *View) VolumeProcesses(app api.AppName) (keepers []*api.Process) {
 // withBorrowers adds a process for each service whose volumes no copy has had, but a one-off, timer or hook: that of a
 // first deployment that failed, for example.
 func (v *View) withBorrowers(keepers, all []*api.Process) []*api.Process {
+	if v.older().onlyCopiesLocateVolumes() {
+		return keepers
+	}
 	for _, p := range all {
-		if v.format < formatLent || p.Kind != api.KindRun && p.Kind != api.KindTimer || p.Observed.Started.IsZero() {
+		if p.Kind != api.KindRun && p.Kind != api.KindTimer || p.Observed.Started.IsZero() {
 			continue
 		}
 		known := slices.ContainsFunc(keepers, func(k *api.Process) bool { return k.Service == p.Service })
@@ -181,7 +184,7 @@ func StillStopping(app api.AppName) *api.Error {
 // volumeDirFor returns the directory for the volumes of a new app. It is "", which means the app's name, unless nodes
 // still have volumes of a deleted app with that name.
 func (c *change) volumeDirFor(app api.AppName) string {
-	if c.Format() < FormatUndelete {
+	if c.older().deletionIsFinal() {
 		return ""
 	}
 	own := fmt.Sprintf("%s.%d", app, c.Index())
@@ -201,7 +204,7 @@ func (c *change) volumeDirFor(app api.AppName) string {
 
 // markSucceeded notes in the deleted apps with a name that another one has had it.
 func (c *change) markSucceeded(name api.AppName) {
-	if c.Format() < FormatApart {
+	if c.older().successorsLeaveNoMark() {
 		return
 	}
 	for _, d := range slices.Collect(c.DeletedAppsNamed(name)) {
@@ -216,17 +219,17 @@ func (c *change) markSucceeded(name api.AppName) {
 // wasSucceeded reports whether another app has had the name of a deleted one. Older formats have left no mark.
 func (c *change) wasSucceeded(d *DeletedApp) bool {
 	later := func(other *DeletedApp) bool { return other.Deleted.After(d.Deleted) }
-	return c.Format() >= FormatApart &&
+	return !c.older().successorsLeaveNoMark() &&
 		(d.Succeeded || slices.ContainsFunc(slices.Collect(c.DeletedAppsNamed(d.App.Name)), later))
 }
 
 // keepDeletedApp keeps what is needed to restore a deleted app.
 func (c *change) keepDeletedApp(a *api.App, volumes []*api.VolumeRecord) {
-	if c.Format() < FormatUndelete {
+	if c.older().deletionIsFinal() {
 		return
 	}
 	d := DeletedApp{ID: fmt.Sprintf("%s.%d", a.Name, c.Index()), App: *a, Deleted: c.at, Volumes: volumes}
-	d.KeepsLabel = c.Format() >= FormatV06 && strings.Contains(string(a.Name), labelSeparator)
+	d.KeepsLabel = !c.older().hostsAreUnreserved() && strings.Contains(string(a.Name), labelSeparator)
 	builds := map[api.BuildID]bool{}
 	for r := range c.Releases(a.Name) {
 		if len(d.Releases) < deletedAppReleases || r.ID == a.Release {
@@ -251,7 +254,7 @@ func (c *change) keepDeletedApp(a *api.App, volumes []*api.VolumeRecord) {
 	}
 	d.Channels = c.channelsToKeep(a.Name)
 	d.Deployments = c.deploymentsToKeep(&d)
-	if c.Format() < FormatVolumes {
+	if c.older().volumesHaveNoRecords() {
 		c.keepVolumeProcesses(&d)
 	}
 	for _, b := range c.Backups(a.Name, "") {
@@ -264,7 +267,7 @@ func (c *change) keepDeletedApp(a *api.App, volumes []*api.VolumeRecord) {
 
 // deploymentsToKeep returns the history of a deleted app, which tells a rollback what was live before.
 func (c *change) deploymentsToKeep(d *DeletedApp) (kept []api.Deployment) {
-	if c.Format() < FormatV06 {
+	if c.older().deletedAppsLoseHistory() {
 		return nil
 	}
 	for past := range c.Deployments(d.App.Name) {
@@ -372,13 +375,13 @@ func (c *change) undeleteData(d *DeletedApp, a *api.App) {
 	}
 	for _, kept := range d.Volumes {
 		r := *kept
-		if r.Archive != nil && c.Format() >= FormatOperations { // the deletion has broken these off
+		if r.Archive != nil && !c.older().undeletedArchivesKeepProblems() { // the deletion has broken these off
 			r.Archive = new(*r.Archive)
 			r.Archive.BaseFailed, r.Archive.Stalled = nil, nil
 		}
 		c.saveVolume(r)
 	}
-	if c.Format() >= FormatVolumes {
+	if !c.older().volumesHaveNoRecords() {
 		c.adoptVolumes(a.Name) // if it was deleted before that format
 		c.noteBackupLimits(a)
 	}

@@ -22,7 +22,7 @@ func (v *View) getsFolder(a *api.App) bool {
 	return inherits || a.Team == ""
 }
 
-// hasFolder reports whether an app may have secrets in a folder. If the app was renamed before FormatV05, only the
+// hasFolder reports whether an app may have secrets in a folder. If the app was renamed before format 14, only the
 // directory of its volumes still has its first name.
 func hasFolder(a *api.App, folder api.AppName) bool {
 	return a.OwnFolder() == folder || !a.NoFolder && a.Volumes == string(folder)

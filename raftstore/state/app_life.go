@@ -38,7 +38,7 @@ func (v *View) Reaches(t *Token, a *api.App) bool {
 	switch {
 	case !t.Limited(), a.Team != "" && slices.Contains(t.Teams, a.Team):
 		return true
-	case v.format < FormatApart:
+	case v.older().tokensFollowNames():
 		return slices.Contains(t.Apps, a.Name)
 	}
 	return slices.ContainsFunc(t.Lives, func(l appLife) bool { return l.Is(a) })
@@ -99,7 +99,7 @@ func (v *View) SpansOf(t *Token, name api.AppName) (spans Spans) {
 // deleted app, means the first app that gets it.
 func (c *change) bindToken(t *Token) {
 	t.Lives = nil
-	if c.Format() < FormatApart {
+	if c.older().tokensFollowNames() {
 		return
 	}
 	grants := t.Grants()
@@ -143,7 +143,7 @@ func (c *change) bindTokens() {
 // that was made for the name. So a program can delete its app and create it again. These tokens forget the earlier apps
 // of the name that are gone for good.
 func (c *change) bindNewApp(a *api.App) {
-	if c.Format() < FormatApart {
+	if c.older().tokensFollowNames() {
 		return
 	}
 	bound := c.changeGrants(func(t *Token, g *Grant) bool {

@@ -59,7 +59,7 @@ func sameHeld(a, b api.Held) bool {
 
 // StoredWithBuild returns what a build keeps of a held manifest, which may be nil. The build has the text itself.
 func (v *View) StoredWithBuild(h *api.Held) *api.Held {
-	if h == nil || v.format < FormatV05 {
+	if h == nil || v.older().buildsKeepNoEdits() {
 		return nil
 	}
 	return &api.Held{
@@ -105,7 +105,7 @@ func (c *change) settleManifest(a *api.App) {
 		return
 	}
 	b, ok := c.Build(r.Build)
-	if ok && c.format >= FormatV05 && (b.Held || b.Stored != nil) {
+	if ok && !c.older().buildsKeepNoEdits() && (b.Held || b.Stored != nil) {
 		restoreManifest(a, b)
 		return
 	}
@@ -135,7 +135,7 @@ func (c *change) dropManifest(app api.AppName, failed string) {
 	if err != nil || a.Held == nil || a.Held.Manifest != failed {
 		return
 	}
-	if r, ok := c.Release(a.Release); ok && (r.Manifest != failed || c.format >= FormatV05) {
+	if r, ok := c.Release(a.Release); ok && (r.Manifest != failed || !c.older().buildsKeepNoEdits()) {
 		c.settleManifest(&a)
 		c.saveApp(a)
 	}

@@ -227,5 +227,5 @@ func (v *View) Stops(d *api.Deployment) bool {
 // needsFinalBackup reports whether a deployment stops a running app for longer than a rename does.
 func (v *View) needsFinalBackup(a *api.App, d *api.Deployment) bool {
 	active, ok := v.Release(a.Release)
-	return v.format >= FormatV05 && v.Stops(d) && ok && !active.Stopped && !renameHolds(a)
+	return !v.older().stopsSkipFinalBackup() && v.Stops(d) && ok && !active.Stopped && !renameHolds(a)
 }

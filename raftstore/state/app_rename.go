@@ -52,7 +52,7 @@ func (cmd BeginRename) apply(c *change) *api.Error {
 	if err := c.checkRename(&a, cmd.Rename.To); err != nil {
 		return err
 	}
-	if c.Format() >= FormatV05 {
+	if !c.older().appsHaveNoOperations() {
 		op := api.AppOperation{ID: api.OperationID(cmd.Rename.ID), Kind: api.OpRename, To: string(cmd.Rename.To)}
 		if err := c.beginAppOperation(&a, op); err != nil {
 			return err
@@ -211,7 +211,7 @@ func (cmd RenameApp) apply(c *change) *api.Error {
 	}
 	r := &renaming{change: c, RenameApp: cmd, from: a.Name, to: a.Rename.To, overtaken: !c.Idle(&a)}
 	old := a
-	if c.Format() >= FormatV05 {
+	if !c.older().renamesDropReferences() {
 		r.followReferences()
 	}
 	r.moveReleases()
@@ -225,7 +225,7 @@ func (cmd RenameApp) apply(c *change) *api.Error {
 	c.eraseApp(r.from)
 	c.markSucceeded(r.to)
 	a.Name, a.Volumes, a.Returned = r.to, VolumeDir(&old), c.at
-	if c.Format() >= FormatV05 {
+	if !c.older().secretFoldersFollowNames() {
 		a.Folder = old.OwnFolder()
 	}
 	if op := editOperation(&a); op != nil {

@@ -102,7 +102,7 @@ func (r *renaming) inDeletedApp(d *DeletedApp) bool {
 // Its node keeps them under the name that the app had when the process ran.
 func (r *renaming) keepStrays(old *api.Process) {
 	c := r.change
-	if c.Format() < FormatV05 || len(c.Seen(old).AllStrays()) == 0 {
+	if c.older().renamesDropReferences() || len(c.Seen(old).AllStrays()) == 0 {
 		return
 	}
 	p := *old

@@ -91,7 +91,7 @@ func (c *change) putBackup(b api.Backup) *api.Error {
 		if !again || old.Status != api.BackupRunning {
 			return api.Errorf(api.CodeConflict, "backup %s does not run", b.ID)
 		}
-		if b.Keep == 0 && c.Format() >= FormatVolumes {
+		if b.Keep == 0 && !c.older().backupsShareOneLimit() {
 			b.Keep = c.backupLimit(a, b.Resource)
 		}
 		c.saveBackup(b)
@@ -108,7 +108,7 @@ func (c *change) putBackup(b api.Backup) *api.Error {
 		return api.Errorf(api.CodeConflict, "app %q is being deleted", a.Name)
 	}
 	gone := !again || old.Digest == "" && old.Status != api.BackupRunning
-	if c.Format() >= FormatOperations && b.Digest != "" && gone {
+	if !c.older().cancelledBackupsResume() && b.Digest != "" && gone {
 		return api.Errorf(api.CodeConflict, "backup %s was cancelled or deleted", b.ID)
 	}
 	for _, other := range c.Backups(b.App, b.Resource.Service()) {
@@ -116,7 +116,7 @@ func (c *change) putBackup(b api.Backup) *api.Error {
 			return api.Errorf(api.CodeConflict, "backup %s of %s has not ended", other.ID, b.Resource)
 		}
 	}
-	if !again && c.Format() >= FormatV05 {
+	if !again && !c.older().datesAreTrusted() {
 		c.markMisdated(&b)
 	}
 	c.saveBackup(b)

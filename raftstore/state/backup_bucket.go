@@ -68,12 +68,11 @@ func (v *View) BackupStore() (*BackupStore, bool) { return table.Get(v.backupSto
 // Leftovers iterates over the backups that have to be deleted from a bucket.
 func (v *View) Leftovers() iter.Seq[*Leftover] { return table.Values(v.leftovers, "") }
 
-// BackupsToStore returns the backups that belong in the bucket. From FormatVolumes on, those of apps that can be
-// undeleted are among them.
+// BackupsToStore returns the backups that belong in the bucket, including those of apps that can be undeleted.
 func (v *View) BackupsToStore() []*api.Backup {
 	all := slices.Collect(v.AllBackups())
 	for d := range v.DeletedApps() {
-		for i := 0; i < len(d.Backups) && v.format >= FormatVolumes; i++ {
+		for i := 0; i < len(d.Backups) && !v.older().bucketSkipsDeletedApps(); i++ {
 			all = append(all, &d.Backups[i])
 		}
 	}
@@ -144,7 +143,7 @@ func (cmd StoreBackup) apply(c *change) *api.Error {
 func (c *change) storeBackupOfDeleted(cmd StoreBackup) bool {
 	for d := range c.DeletedApps() {
 		i := slices.IndexFunc(d.Backups, func(b api.Backup) bool { return BackupName(&b) == cmd.Name })
-		if i >= 0 && c.Format() >= FormatVolumes {
+		if i >= 0 && !c.older().bucketSkipsDeletedApps() {
 			own := *d
 			own.Backups = slices.Clone(d.Backups)
 			b := &own.Backups[i]

@@ -49,7 +49,7 @@ func (c *change) originOf(b *api.Backup) backupOrigin {
 	switch {
 	case b.Interim:
 		return interimBackup
-	case c.Format() < FormatVolumes, b.Author == "rack":
+	case c.older().backupsShareOneLimit(), b.Author == "rack":
 		return nightlyBackup
 	case b.Before != "":
 		return beforeRestore

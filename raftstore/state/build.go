@@ -185,5 +185,5 @@ func (cmd EndBuild) apply(c *change) *api.Error {
 
 // CancelBuild returns the command that ends a build which somebody has stopped.
 func (v *View) CancelBuild(id api.BuildID, why string) EndBuild {
-	return EndBuild{Build: id, Failure: why, Cancelled: v.format >= FormatOperations}
+	return EndBuild{Build: id, Failure: why, Cancelled: !v.older().reasonsAreOmitted()}
 }

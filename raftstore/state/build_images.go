@@ -12,7 +12,7 @@ import (
 // that would pull them. That happens if the build was imported, or if it was made while a resource was elsewhere.
 func (v *View) MissingImages(id api.ReleaseID) (missing []api.ServiceSpec) {
 	r, b := v.buildOfRelease(id)
-	if b == nil || v.format < FormatV06 {
+	if b == nil || v.older().missingImagesStayMissing() {
 		return nil
 	}
 	for i := range r.Services {
@@ -33,7 +33,7 @@ func (v *View) MissingImages(id api.ReleaseID) (missing []api.ServiceSpec) {
 // the first deployment of an imported build asks for them.
 func (v *View) missingClients(d *api.Deployment) (missing []api.ServiceSpec) {
 	r, b := v.buildOfRelease(d.Release)
-	if b == nil || v.format < FormatV06 || d.Previous != "" || b.Process != "" || len(r.Managed) == 0 {
+	if b == nil || v.older().missingImagesStayMissing() || d.Previous != "" || b.Process != "" || len(r.Managed) == 0 {
 		return nil
 	}
 	for _, spec := range b.Services {

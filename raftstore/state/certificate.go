@@ -13,7 +13,7 @@ import (
 // CertificatesMax returns the maximum number of certificates. Every router has all of them.
 func (v *View) CertificatesMax() int {
 	const others = 5000
-	if v.format < FormatDomains {
+	if v.older().certificatesAreFew() {
 		return others
 	}
 	return others + api.AddedDomainsMax
@@ -240,7 +240,7 @@ func (cmd PutCertificate) apply(c *change) *api.Error {
 func (cmd PutOrder) apply(c *change) *api.Error {
 	return c.changeRequested(cmd.Host, func(r *Certificate) {
 		r.Order = &cmd.Order
-		if c.NewToCA(r) && c.Format() >= FormatDomains {
+		if c.NewToCA(r) && !c.older().certificatesAreFew() {
 			r.Ordered = c.at
 		}
 	})
@@ -267,7 +267,7 @@ func (cmd FailCertificate) apply(c *change) *api.Error {
 			c.event("certificate.failed", "", r.ID, cmd.Problem)
 		}
 		r.Problem, r.Next = cutMessage(cmd.Problem), cmd.Next
-		if c.Format() >= FormatV06 && !cmd.Next.IsZero() {
+		if !c.older().certificateFailuresAreUndated() && !cmd.Next.IsZero() {
 			r.Failed = c.at
 		}
 		if cmd.Asked {

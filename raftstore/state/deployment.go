@@ -98,7 +98,7 @@ func (cmd CreateDeployment) apply(c *change) *api.Error {
 		d.Canaries = beginCanary(r.Services)
 	}
 	c.beginRehearsal(&d, r)
-	d.BackingUp = c.Format() >= formatWayBack && !cmd.AtOnce && len(c.VolumesAtRisk(&d)) > 0
+	d.BackingUp = !c.older().deploymentsSkipVolumeBackups() && !cmd.AtOnce && len(c.VolumesAtRisk(&d)) > 0
 	d.Waiting = !cmd.AtOnce && c.HeldDeployment(&d) != nil
 	if c.needsFinalBackup(&a, &d) {
 		d.FinalBackup = &api.FinalBackup{}
@@ -140,7 +140,7 @@ func (v *View) releaseOf(app api.AppName, id api.ReleaseID) (*api.Release, *api.
 
 // checkDeployment returns why a release of an app cannot be deployed now.
 func (c *change) checkDeployment(a *api.App, r *api.Release, cmd CreateDeployment) *api.Error {
-	if len(r.Services) == 0 && (len(r.Managed) == 0 || c.Format() < FormatV06) {
+	if len(r.Services) == 0 && (len(r.Managed) == 0 || c.older().releasesNeedServices()) {
 		return api.Errorf(api.CodeInvalid, "release %s has no services; build the app first: slipway builds create -a %s", r.ID,
 			a.Name)
 	}

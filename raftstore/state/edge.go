@@ -65,7 +65,7 @@ func (v *View) DNSNames() iter.Seq[*api.DNSName] { return table.Values(v.dnsName
 
 // edgeTable adds the floating addresses and the draining nodes to a route table.
 func (v *View) edgeTable(t *api.RouteTable) {
-	if v.Format() < FormatEdge {
+	if v.older().routesOmitEdge() {
 		return
 	}
 	for f := range v.AllFloating() {

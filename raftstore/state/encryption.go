@@ -2,7 +2,6 @@ package state
 
 import (
 	"reflect"
-	"strconv"
 
 	"slipway/api"
 )
@@ -23,7 +22,7 @@ func (ReportWireGuard) Type() string { return "report_wireguard" }
 // IsNews reports whether the command would change the record of its node.
 func (r ReportWireGuard) IsNews(v *View) bool {
 	n, known := v.Node(r.Node)
-	return known && v.Format() >= FormatEncryption && !reflect.DeepEqual(n.WireGuard, r.WireGuard)
+	return known && !v.older().nodesHaveNoKeys() && !reflect.DeepEqual(n.WireGuard, r.WireGuard)
 }
 
 func (cmd SetEncryption) apply(c *change) *api.Error {
@@ -65,8 +64,7 @@ func (cmd ReportWireGuard) apply(c *change) *api.Error {
 // checkEncrypts refuses a node whose agent is too old for a rack that refuses plain packets. Nobody could reach its
 // processes, and it would send theirs in plain text.
 func (v *View) checkEncrypts(n *api.Node) *api.Error {
-	format, _ := strconv.Atoi(n.Attributes[api.AttributeFormat]) // the oldest agents report none
-	if v.rack.Encryption != api.EncryptionOn || format >= FormatEncryption {
+	if v.rack.Encryption != api.EncryptionOn || !agentCannotEncrypt(n) {
 		return nil
 	}
 	return api.Errorf(api.CodeConflict, "the rack encrypts traffic between nodes, and the agent of node %s is too old "+

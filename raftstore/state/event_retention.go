@@ -12,7 +12,7 @@ import (
 // and type are a series. Room is taken from those who have most, so a flood displaces only its own events.
 const (
 	// EventsKept is how many events a series keeps, and how many of each kind stay however old they are. Before
-	// FormatApart, it is all that a kind keeps.
+	// format 12, it is all that a kind keeps.
 	EventsKept = 1000
 	// eventsMax is the most events of each kind. Because of this limit, a rack of a million processes needs as little
 	// space as one of ten.
@@ -54,7 +54,7 @@ func (c *change) eventsOf(byUser bool, groups *eventGroups) eventKind {
 
 // keep stores an event, and removes those that it displaces.
 func (k eventKind) keep(e api.Event) {
-	if k.c.format >= FormatApart {
+	if !k.c.older().eventsShareOneRing() {
 		k.makeRoom(&e)
 	} else if table.Len(*k.all) >= EventsKept {
 		k.removeOldestOf(k.groupsOf(k.oldest()))

@@ -208,7 +208,7 @@ func (cmd MoveGitRun) apply(c *change) *api.Error {
 		overtaken := r.Status == api.RunSuperseded && c.LastGitRun(r.App, 0) != old
 		d, deployed := c.Deployment(r.Deployment)
 		if r.Pull == 0 && (cmd.Rejected || deployed && d.Status != api.DeployFailed && !overtaken) &&
-			c.Format() >= FormatCompany {
+			!c.older().commitsNeverSettle() {
 			stored, _ := c.GitConnection(r.App) // runs go with it
 			g := *stored
 			g.Settled = r.Commit

@@ -50,10 +50,9 @@ func (v *View) Host(name string) Host {
 	return h
 }
 
-// ServesHost reports whether an app owns a name its release asks for. Before FormatHosts, every app that asks for a
-// name gets its requests.
+// ServesHost reports whether an app owns a name its release asks for.
 func (v *View) ServesHost(app api.AppName, host string) bool {
-	return v.format < FormatHosts || v.Host(host).App == app && host != v.rack.ConsoleHost()
+	return v.older().hostsHaveNoOwner() || v.Host(host).App == app && host != v.rack.ConsoleHost()
 }
 
 // Asks reports whether an app wants a name, and whether its active release does: then it can serve the name at once.
@@ -120,7 +119,7 @@ func (v *View) HostConflict(app api.AppName, services []api.ServiceSpec) *HostCo
 
 // FirstConflict returns the first of some names that an app cannot ask for, or nil.
 func (v *View) FirstConflict(app api.AppName, hosts []string) *HostConflict {
-	if v.format < FormatHosts {
+	if v.older().hostsHaveNoOwner() {
 		return nil
 	}
 	var kept *reservations
@@ -202,7 +201,7 @@ func (v *View) OtherOwner(app api.AppName, host string) (owner api.AppName, name
 			return h.App, h.Name
 		}
 	}
-	if parent == v.rack.Domain || v.format >= FormatV06 && slices.Contains(v.rack.Domains(), parent) {
+	if parent == v.rack.Domain || !v.older().formerDomainsAreOpen() && slices.Contains(v.rack.Domains(), parent) {
 		for a := range v.Apps() {
 			if a.Name != app && !a.Deleting {
 				return a.Name, string(a.Name) + "." + parent
@@ -253,7 +252,7 @@ type MoveHost struct {
 func (MoveHost) Type() string { return "move_host" }
 
 func (cmd MoveHost) apply(c *change) *api.Error {
-	if c.Format() < FormatHosts {
+	if c.older().hostsHaveNoOwner() {
 		return api.Errorf(api.CodeConflict,
 			"host names have no owners yet in this rack; finish its upgrade: slipway rack upgrade --finish")
 	}
@@ -292,7 +291,7 @@ func (cmd MoveHost) apply(c *change) *api.Error {
 
 // settleHosts decides again who owns some names, after an app has changed which names it asks for.
 func (c *change) settleHosts(hosts []string, app api.AppName) {
-	if c.Format() < FormatHosts {
+	if c.older().hostsHaveNoOwner() {
 		return
 	}
 	for _, host := range hosts {
@@ -352,7 +351,7 @@ func (c *change) withoutReserved(old, h Host) Host {
 
 // wildcardOwner returns the app that owns the wildcard which covers a name, or "".
 func (c *change) wildcardOwner(host string) api.AppName {
-	if strings.HasPrefix(host, "*.") || c.Format() < FormatDomains {
+	if strings.HasPrefix(host, "*.") || c.older().wildcardsReserveNothing() {
 		return ""
 	}
 	_, parent, _ := strings.Cut(host, ".")
@@ -362,7 +361,7 @@ func (c *change) wildcardOwner(host string) api.AppName {
 // settleCovered decides again who owns the names that wait under a wildcard, after that has changed its owner.
 func (c *change) settleCovered(host string) {
 	parent, wild := strings.CutPrefix(host, "*.")
-	if !wild || c.Format() < FormatDomains {
+	if !wild || c.older().wildcardsReserveNothing() {
 		return
 	}
 	for _, h := range slices.Collect(table.Values(c.hosts, hostKey(parent)+".")) {
@@ -378,7 +377,7 @@ func (c *change) settleCovered(host string) {
 func (c *change) nextOwner(old, h Host) api.AppName {
 	own, isAddress := c.AddressOf(h.Name)
 	switch covers := c.wildcardOwner(h.Name); {
-	case old.App == "" && isAddress && c.Format() >= FormatV06:
+	case old.App == "" && isAddress && !c.older().hostsAreUnreserved():
 		return own.Name
 	case old.App == "" && covers != "" && slices.Contains(h.Asks, covers):
 		return covers
@@ -437,7 +436,7 @@ func (c *change) hostsIn(releases ...api.ReleaseID) (hosts []string) {
 
 // settleApp decides again who owns every name that concerns an app.
 func (c *change) settleApp(app api.AppName) {
-	if c.Format() < FormatHosts {
+	if c.older().hostsHaveNoOwner() {
 		return
 	}
 	a, ok := c.App(app)
@@ -467,7 +466,7 @@ func (c *change) settleApp(app api.AppName) {
 	}
 }
 
-// assignHosts gives an owner to every name that releases ask for, when the rack reaches FormatHosts. It is the app
+// assignHosts gives an owner to every name that releases ask for, when a rack begins to record owners. It is the app
 // whose route came first, because routers send the requests there.
 func (c *change) assignHosts() {
 	for _, r := range c.RouteTable().Routes {

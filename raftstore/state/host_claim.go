@@ -83,7 +83,7 @@ func (v *View) consoleHostTaken(host string) *api.Error {
 
 // addressTaken returns an error if one of the addresses that an app gets from its name belongs to someone else.
 func (v *View) addressTaken(a *api.App) *api.Error {
-	if v.format < FormatHosts {
+	if v.older().hostsHaveNoOwner() {
 		return nil
 	}
 	var namesakes []*DeletedApp
@@ -100,7 +100,7 @@ func (v *View) addressTaken(a *api.App) *api.Error {
 	switch {
 	case err != nil, returns: // an undeleted app may lack an address, because its data matters more
 		return err
-	case v.format < FormatV06, len(namesakes) > 0: // a successor may have the clashes that older formats allowed
+	case v.older().hostsAreUnreserved(), len(namesakes) > 0: // a successor may keep the clashes of older formats
 		return v.addressHeld(a.Name, false)
 	}
 	return cmp.Or(v.addressHeld(a.Name, a.ShortAddresses), v.addressKept(a), v.addressHasDomain(a.Name))

@@ -18,7 +18,7 @@ type keeper struct {
 
 // keepers returns the apps that keep their host names although they do not serve them.
 func (v *View) keepers() (all []keeper) {
-	if v.format < FormatV06 {
+	if v.older().hostsAreUnreserved() {
 		return nil
 	}
 	for name := range table.Values(v.deleting, "") {
@@ -147,7 +147,7 @@ func (v *View) keepsLabel(label string) bool {
 // settleWaiting gives the names without an owner to the apps that wait for them, after a reservation has ended or an
 // app has got the name of a deleted one.
 func (c *change) settleWaiting() {
-	if c.Format() < FormatV06 {
+	if c.older().hostsAreUnreserved() {
 		return
 	}
 	var waiting []*Host

@@ -11,7 +11,7 @@ import (
 // task may still be running there, and resumeTasks takes it back if the node returns.
 func (c *change) strandTask(p *api.Process) {
 	j, ok := c.Job(p.Job())
-	if !ok || c.Format() < FormatV06 || !j.Active() || j.Spec.AtMostOnce {
+	if !ok || c.older().strandedTasksAreLost() || !j.Active() || j.Spec.AtMostOnce {
 		return
 	}
 	if p.Desired == api.DesiredRun && !p.Observed.Started.IsZero() && !c.Exclusive(p) { // its lease has ended it

@@ -36,7 +36,7 @@ func (j *Job) Reserves() api.Reserved { return copiesOf(&j.Runs, j.Runs.Scale.As
 // HeldJob returns what the tasks of a job must wait for; nil for nothing. They would only use up their tries while a
 // database is down, for whatever reason.
 func (v *View) HeldJob(j *Job) *api.Blocker {
-	if j.Build != "" || v.format < FormatOperations { // one with its own image has neither volumes nor links
+	if j.Build != "" || v.older().tasksIgnoreDatabases() { // one with its own image has neither volumes nor links
 		return nil
 	}
 	if b := v.heldUser(api.OpJob, j.App, &j.Runs); b != nil {
@@ -148,7 +148,7 @@ func (c *change) endTask(p *api.Process) {
 		j.Counts.Retried++
 		next.At = c.at.Add(min(pauseMax, pauseFirst<<min(next.Try-1, 6)))
 		next.Try++
-		if c.Format() >= FormatOperations {
+		if !c.older().triesAreUnrecorded() {
 			next.Node = p.Node
 		}
 		j.runAgain(next)
@@ -162,7 +162,7 @@ func (c *change) endTask(p *api.Process) {
 // lostItsDatabase reports whether a task that can run again has failed after the rack had stopped its database.
 func (c *change) lostItsDatabase(j *Job, p *api.Process) bool {
 	o := &p.Observed
-	return c.Format() >= FormatOperations && j.Build == "" && !j.Spec.AtMostOnce && !o.Signalled && !o.OOM &&
+	return !c.older().tasksIgnoreDatabases() && j.Build == "" && !j.Spec.AtMostOnce && !o.Signalled && !o.OOM &&
 		c.stoppedUnder(p, &j.Runs)
 }
 
@@ -184,7 +184,7 @@ func (v *View) TryOf(p *api.Process, result api.TaskResult, now time.Time) api.T
 
 // noteTry adds a try that has ended to the table of its job.
 func (c *change) noteTry(j *Job, p *api.Process, result api.TaskResult) {
-	if c.Format() < FormatOperations {
+	if c.older().triesAreUnrecorded() {
 		return
 	}
 	try := c.TryOf(p, result, c.at)
@@ -230,7 +230,7 @@ func (c *change) failTask(j *Job, p *api.Process, unknown bool) {
 	j.Counts.Failed++
 	if len(j.Failures) < failuresMax {
 		f := failureOf(p, unknown)
-		if c.Format() >= FormatOperations {
+		if !c.older().triesAreUnrecorded() {
 			f.Node = c.NodeName(p.Node)
 		}
 		j.Failures = append(slices.Clip(j.Failures), f)

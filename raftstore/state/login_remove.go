@@ -48,7 +48,7 @@ func (v *View) personCalled(name string) (Person, *api.Error) {
 
 func (cmd RemovePerson) apply(c *change) *api.Error {
 	var tokens []*Token
-	if c.Format() >= FormatCompany {
+	if !c.older().removalLeavesTokens() {
 		tokens = c.knownTo(cmd.Name)
 	}
 	p, missing := c.personCalled(cmd.Name)
@@ -70,7 +70,7 @@ func (cmd RemovePerson) apply(c *change) *api.Error {
 		}
 		names = append(names, t.Name)
 	}
-	if c.Format() >= FormatCompany {
+	if !c.older().removalLeavesTokens() {
 		c.takeBack(names)
 	}
 	return nil

@@ -185,7 +185,7 @@ func (v *View) grant(rules []*LoginRule) (t Token) {
 	for _, r := range slices.SortedStableFunc(slices.Values(rules), func(a, b *LoginRule) int {
 		return cmp.Compare(api.RoleRank(b.Role), api.RoleRank(a.Role))
 	}) {
-		if v.format < FormatCompany && len(grants) > 0 && r.Role != grants[0].Role {
+		if v.older().tokensHaveOneRole() && len(grants) > 0 && r.Role != grants[0].Role {
 			break
 		}
 		t.Rules = append(t.Rules, r.Name)

@@ -15,11 +15,11 @@ func (v *View) StoppedForMove(a *api.App) bool {
 // PausedForMove reports whether a move to or from AWS has paused an app's requests, in a rack of the given format.
 func PausedForMove(format uint32, a *api.App) bool {
 	return slices.ContainsFunc(a.Pauses.All(), func(p api.Pause) bool {
-		return p.Reason == api.ReasonMoving || format < FormatV05 && api.ReasonMoving.Explains("", p.Page)
+		return p.Reason == api.ReasonMoving || older(format).pausesHaveNoReason() && api.ReasonMoving.Explains("", p.Page)
 	})
 }
 
-// markMovePauses gives a reason to the pauses of moves that are in progress when the rack reaches FormatV05.
+// markMovePauses gives a reason to the pauses of moves that are in progress when pauses get reasons.
 func (c *change) markMovePauses() {
 	for _, known := range slices.Collect(c.Apps()) {
 		i := slices.IndexFunc(known.Pauses.All(), func(p api.Pause) bool { return api.ReasonMoving.Explains("", p.Page) })

@@ -42,7 +42,7 @@ func (v *View) Registered(n api.Node) bool {
 	}
 	now := registeredNode(n, old, old.Subnet, old.Since)
 	now.Changed = old.Changed
-	if v.Format() < formatProofs {
+	if v.older().nodesHaveNoProof() {
 		now.ProofHash = old.ProofHash // the log would leave it out
 	}
 	return reflect.DeepEqual(now, *old)

@@ -29,7 +29,7 @@ func (cmd SetConditions) replaces(c api.NodeCondition) bool { return c.Inferred 
 // the memory: agents change that one sparingly.
 func (cmd SetConditions) IsNews(v *View) bool {
 	n, known := v.Node(cmd.Node)
-	if !known || v.Format() < FormatV05 {
+	if !known || v.older().nodesHaveNoConditions() {
 		return false
 	}
 	stored := slices.DeleteFunc(slices.Clone(n.Conditions), func(c api.NodeCondition) bool { return !cmd.replaces(c) })
@@ -63,7 +63,7 @@ func (cmd SetConditions) apply(c *change) *api.Error {
 	if len(n.Conditions) == 0 {
 		n.Conditions = nil
 		// Some conditions are not tested on a silent node, which is no recovery.
-		if len(old) > 0 && (n.Status == api.NodeReady || c.Format() < FormatV06) {
+		if len(old) > 0 && (n.Status == api.NodeReady || c.older().silentNodesRecover()) {
 			c.event("node.recovered", "", string(n.ID), n.Name)
 		}
 	}

@@ -28,7 +28,7 @@ func (cmd ShutDownNode) apply(c *change) *api.Error {
 	if !cmd.Stop {
 		return nil
 	}
-	if c.Format() >= FormatV05 && !n.Stopping {
+	if !c.older().shutdownsLeaveNoMark() && !n.Stopping {
 		n.Stopping = true
 		c.editNode(n)
 	}

@@ -124,7 +124,7 @@ func (c *change) editNode(n api.Node) {
 		for p := range c.ProcessesOn(n.ID) {
 			c.changes.MarkService(p.Key()) // the rollout has other copies to replace
 		}
-		if n.Router && c.Format() >= FormatEdge {
+		if n.Router && !c.older().routesOmitEdge() {
 			c.changeTable()
 		}
 	}

@@ -59,7 +59,7 @@ func courseID(r *api.VolumeRecord, course *api.Course, suffix string) api.Operat
 
 // newCourse returns the course of an operation that fills the generation with a suffix; nil in an older format.
 func (c *change) newCourse(suffix string) *api.Course {
-	if c.Format() < FormatOperations {
+	if c.older().operationsHaveNoCourse() {
 		return nil
 	}
 	return &api.Course{ID: api.OperationOf(suffix)}
@@ -100,7 +100,7 @@ func Claiming(r *api.VolumeRecord) bool {
 // NoPause returns what must end before the change in progress stops the copies on a record; nil for nothing. A move
 // also waits for the tasks that give way on its new node, or its pause would last until they have.
 func (v *View) NoPause(r *api.VolumeRecord) *api.Blocker {
-	if b := v.Blocker(ChangeOf(r), r); b != nil || !r.Moving() || r.Move.Switch || v.format < FormatOperations {
+	if b := v.Blocker(ChangeOf(r), r); b != nil || !r.Moving() || r.Move.Switch || v.older().dataReservesNoRoom() {
 		return b
 	}
 	ask, _ := v.need(r)
@@ -225,7 +225,7 @@ func (cmd CancelOperation) apply(c *change) *api.Error {
 // endChangesOf ends the restores, upgrades and moves of an app that is being deleted. So it comes back with the data
 // that it had.
 func (c *change) endChangesOf(app api.AppName) {
-	if c.Format() < FormatOperations {
+	if c.older().operationsHaveNoCourse() {
 		return
 	}
 	const why = "the app was deleted"

@@ -135,11 +135,10 @@ func (v *View) dataHolder(app api.AppName, kind api.OperationKind) (api.Operatio
 	return "", ""
 }
 
-// stopping finds one of the stoppers that has an app to itself. Servers before FormatV05 know none, and all servers
-// must come to the same state.
+// stopping finds one of the stoppers that has an app to itself.
 func (v *View) stopping(app api.AppName, kind api.OperationKind) (api.OperationID, string) {
 	a, ok := v.App(app)
-	if !ok || v.format < FormatV05 {
+	if !ok || v.older().appsHaveNoOperations() {
 		return "", ""
 	}
 	if op := a.Operations.Open(); op != nil && op.Exclusive {

@@ -23,7 +23,8 @@ func (v *View) holdersOf(r *api.VolumeRecord, kinds []api.OperationKind) *api.Bl
 func (v *View) holder(r *api.VolumeRecord, kind api.OperationKind) (api.OperationID, string) {
 	fills := r.Restoring() && r.Restore.Kind() == kind
 	switch {
-	case slices.Contains(holders, kind) && v.format >= FormatOperations && v.LossOf(r) != nil: // nothing can use them
+	case slices.Contains(holders, kind) && !v.older().holdersAreCoarse() && v.LossOf(r) != nil:
+		// Nothing can use lost data.
 	case slices.Contains(stoppers, kind):
 		return v.stopping(r.App, kind)
 	case IsUser(kind):
@@ -70,7 +71,7 @@ func (v *View) deploying(r *api.VolumeRecord) (api.OperationID, string) {
 	}
 	d, ok := v.Deployment(a.Deployment)
 	if !ok || d.Status.Ended() ||
-		v.format >= FormatOperations && (d.Status != api.DeployRunning || d.Waiting || !v.touches(d, r)) {
+		!v.older().holdersAreCoarse() && (d.Status != api.DeployRunning || d.Waiting || !v.touches(d, r)) {
 		return "", ""
 	}
 	return api.OperationID(d.ID), fmt.Sprintf("deployment %s has not ended", d.ID)
@@ -95,7 +96,7 @@ func (v *View) touches(d *api.Deployment, r *api.VolumeRecord) bool {
 func (v *View) reading(r *api.VolumeRecord) (api.OperationID, string) {
 	var id api.BackupID
 	var set *api.BackupSet
-	if b := r.BackingUp(); b != nil && v.format >= FormatOperations {
+	if b := r.BackingUp(); b != nil && !v.older().holdersAreCoarse() {
 		id, set = b.ID, b.Set
 	}
 	for b := range table.Values(v.backups, r.Key().String()+"/") {
@@ -158,7 +159,7 @@ func (v *View) followsCrash(p *api.Process) bool {
 // deployment that it belongs to may have ended.
 func (v *View) user(r *api.VolumeRecord, kind api.OperationKind) (api.OperationID, string) {
 	candidates := v.Borrowers(r)
-	if v.format < FormatOperations { // any process but a copy, and only on volumes
+	if v.older().holdersAreCoarse() { // any process but a copy, and only on volumes
 		candidates = slices.DeleteFunc(v.UsersOf(r), func(p *api.Process) bool { return p.Kind == api.KindService })
 	}
 	for _, p := range candidates {

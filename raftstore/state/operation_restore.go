@@ -8,7 +8,7 @@ import (
 	"slipway/api"
 )
 
-// A restore of FormatOperations needs no client after its first command. It waits for the backup of the data that it
+// A restore needs no client after its first command. It waits for the backup of the data that it
 // replaces, is loaded, waits for the users of the data, and comes into use.
 type (
 	// BeginOwnedRestore begins one of three restores, which a new leader begins anew. With Save, it also begins a backup
@@ -205,7 +205,7 @@ func (v *View) NoSwitch(r *api.VolumeRecord) *api.Blocker {
 		}
 	}
 	for _, part := range parts {
-		if b := v.Blocker(part.Restore.Kind(), part); b != nil && v.format >= FormatOperations {
+		if b := v.Blocker(part.Restore.Kind(), part); b != nil && !v.older().restoresSwitchAtOnce() {
 			return b
 		}
 	}
@@ -226,7 +226,7 @@ func (cmd UseRestore) apply(c *change) *api.Error {
 
 // useFilled records that a restore has been loaded. Unless it has to wait, it comes into use with its other parts.
 func (c *change) useFilled(r *api.VolumeRecord) {
-	if r.Restore.Set == "" && c.Format() < FormatOperations {
+	if r.Restore.Set == "" && c.older().restoresSwitchAtOnce() {
 		c.useRestored(r)
 		return
 	}
@@ -256,5 +256,5 @@ func (c *change) useFilled(r *api.VolumeRecord) {
 // keeps reports whether a service can start on data that were loaded on a node. If it drains, they move afterwards.
 func (v *View) keeps(node api.NodeID) bool {
 	n, ok := v.Node(node)
-	return ok && (n.Eligible() || v.format >= FormatOperations && n.Status == api.NodeReady)
+	return ok && (n.Eligible() || !v.older().drainingNodesLoseData() && n.Status == api.NodeReady)
 }

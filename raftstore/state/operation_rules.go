@@ -90,7 +90,7 @@ var rules = map[api.OperationKind]rule{
 	api.OpCopy:  {waits: []api.OperationKind{api.OpPause}},
 }
 
-// olderRules are those of a rack before FormatOperations, whose log must give the same state on all its servers. A
+// olderRules are those of a rack before format 13, whose log must give the same state on all its servers. A
 // restore waits only to replace a path.
 var olderRules = map[api.OperationKind]rule{
 	api.OpRestore: {refused: changers, waits: holders},
@@ -107,7 +107,7 @@ func Rule(kind api.OperationKind) (refused, waits []api.OperationKind, ok bool) 
 }
 
 func (v *View) rule(kind api.OperationKind) rule {
-	if v.format < FormatOperations {
+	if v.older().operationsHaveOwnRules() {
 		return olderRules[kind]
 	}
 	return rules[kind]
@@ -130,9 +130,9 @@ func (v *View) busy(app api.AppName, b *api.Blocker) *api.Error {
 	}
 	text, next := b.Text, "wait for that: slipway apps operations watch "+string(b.ID)
 	switch {
-	case v.format < FormatOperations && b.Kind == api.OpDeployment:
+	case v.older().operationsHaveOwnRules() && b.Kind == api.OpDeployment:
 		text, next = "app "+string(app)+" is being deployed", "wait for that: slipway why -a "+string(app)
-	case v.format < FormatOperations:
+	case v.older().operationsHaveOwnRules():
 		next = "wait for that: slipway volumes -a " + string(app)
 	case IsUser(b.Kind) && b.Kind != api.OpJob:
 		next = "wait for its end, or stop it: slipway ps stop " + string(b.ID) + " -a " + string(app)
@@ -184,6 +184,6 @@ func (v *View) Returns(home api.ServiceKey, node api.NodeID, kind api.Kind) bool
 		return false
 	}
 	return slices.ContainsFunc(v.RecordedVolumes(home), func(r *api.VolumeRecord) bool {
-		return r.Current.Node == node && (v.format >= FormatOperations || kind == api.KindService && r.Returns())
+		return r.Current.Node == node && (!v.older().drainingNodesLoseData() || kind == api.KindService && r.Returns())
 	})
 }

@@ -79,7 +79,7 @@ func (v *View) reached(r *api.VolumeRecord) bool {
 // take the place of the one that brought them, which would then count as done and could no longer go back.
 func (v *View) checkStarted(r *api.VolumeRecord) *api.Error {
 	id, _ := Unsettled(r)
-	if v.format < FormatV05 || id == "" || r.Restore == nil || id != RestoreID(r) || v.reached(r) {
+	if v.older().unstartedDataIsReplaceable() || id == "" || r.Restore == nil || id != RestoreID(r) || v.reached(r) {
 		return nil
 	}
 	return v.busy(r.App, &api.Blocker{Kind: r.Restore.Kind(), ID: id, Text: r.Name() + " is starting on its new data"})

@@ -70,7 +70,7 @@ func usedAtChange(a *api.App, p *api.Password) bool {
 
 // identifyUsers replaces the names of apps in a record by their IDs, and reports whether it had any.
 func (c *change) identifyUsers(p *api.Password) bool {
-	if len(p.Apps) == 0 || c.Format() < FormatV05 {
+	if len(p.Apps) == 0 || c.older().passwordsAreBasic() {
 		return false
 	}
 	apps := slices.Collect(c.Apps())
@@ -122,7 +122,7 @@ func (cmd BeginPassword) apply(c *change) *api.Error {
 
 // withPassword returns a copy of the record of a deployed database or bucket.
 func (c *change) withPassword(k api.ServiceKey) (api.VolumeRecord, *api.Error) {
-	if a, ok := c.App(k.App); ok && !a.Deleting && c.Format() >= FormatV05 {
+	if a, ok := c.App(k.App); ok && !a.Deleting && !c.older().passwordsAreBasic() {
 		_, deployed := c.Spec(c.TargetRelease(a), k.Service)
 		if known := c.RecordedVolumes(k); deployed && len(known) > 0 && known[0].Bucket {
 			return c.volume(k.App, known[0].ID)

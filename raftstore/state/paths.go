@@ -19,7 +19,7 @@ func (ReportPaths) Type() string { return "report_paths" }
 // nodes that are down: otherwise each loss of a node would make all others write to the log.
 func (v *View) PathsOf(node api.NodeID, reported *api.Paths) (cmd ReportPaths, news bool) {
 	n, known := v.Node(node)
-	if !known || reported == nil || v.Format() < FormatOperations {
+	if !known || reported == nil || v.older().pathsAreUnrecorded() {
 		return cmd, false
 	}
 	cmd.Node = node

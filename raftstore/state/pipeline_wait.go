@@ -16,7 +16,7 @@ func (v *View) waitGate(p *Proposal, a *api.App, well time.Time, wait time.Durat
 	}
 	runs := false
 	for _, spec := range v.servicesIn(a.Release) {
-		if v.format < FormatCompany || !v.mustRun(p, a, &spec) {
+		if v.older().waitGateIgnoresCopies() || !v.mustRun(p, a, &spec) {
 			continue
 		}
 		since, ready := v.readySince(a, spec.Name)
@@ -28,7 +28,7 @@ func (v *View) waitGate(p *Proposal, a *api.App, well time.Time, wait time.Durat
 			well = since
 		}
 	}
-	if !runs && v.format >= FormatV05 {
+	if !runs && !v.older().waitGateIsLenient() {
 		return closed("no service has a copy there")
 	}
 	until := well.Add(wait)
@@ -45,7 +45,7 @@ func (v *View) mustRun(p *Proposal, a *api.App, spec *api.ServiceSpec) bool {
 		return false
 	case spec.Scale.Stopped || spec.Agent:
 		return true
-	case v.format >= FormatV05:
+	case !v.older().waitGateIsLenient():
 		return spec.Scale.Count > 0 || spec.Scale.Idle > 0 || ok && s.Scaled(spec.Scale).Count > 0 ||
 			slices.Contains(p.Runs, spec.Name)
 	case spec.Scale.Idle > 0:
@@ -58,7 +58,8 @@ func (v *View) mustRun(p *Proposal, a *api.App, spec *api.ServiceSpec) bool {
 func (v *View) readySince(a *api.App, service api.ServiceName) (since time.Time, ready bool) {
 	var copies []*api.Process
 	for p := range v.ProcessesOf(api.ServiceKey{App: a.Name, Service: service}) {
-		if p.Kind == api.KindService && !p.ReadyAt.IsZero() && (v.format < FormatV05 || v.runsActiveBuild(a, p)) {
+		if p.Kind == api.KindService && !p.ReadyAt.IsZero() &&
+			(v.older().waitGateIsLenient() || v.runsActiveBuild(a, p)) {
 			copies = append(copies, p)
 		}
 	}

@@ -208,7 +208,7 @@ func (c *change) takes(node api.NodeID, p *api.Process, grant *api.Grant, return
 		return nil, fmt.Sprintf("node %q has another pool, labels or attributes since", node)
 	case !p.Ask.Fits(n.Available().Sub(used.Amount)) && !c.mayOvercommit(n, p):
 		return nil, fmt.Sprintf("node %q has no room any more", node)
-	case c.Format() >= FormatApart && p.Kind.Addresses() > 0 && used.Addresses >= n.Addresses():
+	case !c.older().addressesAreUncounted() && p.Kind.Addresses() > 0 && used.Addresses >= n.Addresses():
 		return nil, fmt.Sprintf("node %q has no free address any more", node)
 	case collision != "":
 		return nil, fmt.Sprintf("%s of node %q is taken", collision, node)

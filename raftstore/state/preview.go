@@ -148,7 +148,7 @@ func (v *View) BehindLogin(app api.AppName) bool {
 	}
 	g, ok := v.GitConnection(a.Preview.App)
 	if !ok || g.Previews == nil { // it is about to go, and may have been behind it
-		return v.format >= FormatCompany && v.rack.Console != ""
+		return !v.older().orphanedPreviewsArePublic() && v.rack.Console != ""
 	}
 	return g.Previews.Visitors == api.VisitorsLogin
 }

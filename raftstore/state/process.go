@@ -128,7 +128,7 @@ func (c *change) retire(p *api.Process, cause api.StopCause, reason string) {
 
 // noteStop records why a process is stopped. The first cause counts.
 func (c *change) noteStop(status *api.ProcessStatus, cause api.StopCause) {
-	if c.Format() >= FormatV06 {
+	if !c.older().stopsHaveNoCause() {
 		status.StopCause = cmp.Or(status.StopCause, cause)
 	}
 }
@@ -180,7 +180,7 @@ func (c *change) observe(p *api.Process, status api.ProcessStatus) {
 	}
 	c.replaceProcess(p, &next)
 	c.noteVolumes(&p.Observed, &next)
-	if status.KilledSince(&p.Observed) && c.Format() >= FormatVolumes {
+	if status.KilledSince(&p.Observed) && !c.older().killsHaveNoEvent() {
 		c.event("service.oom", p.App, p.Key().String(), string(p.ID)+": "+status.Killed())
 	}
 	switch {

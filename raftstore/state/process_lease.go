@@ -83,7 +83,7 @@ func (v *View) Leased() (all []*api.Process) {
 // hasRival reports whether a process is exclusive, and one of the nodes that count could take it over.
 func (v *View) hasRival(p *api.Process, counts func(*api.Node) bool) bool {
 	spec := v.exclusiveSpec(p)
-	if spec == nil || v.Format() < FormatV05 {
+	if spec == nil || v.older().singletonsHaveNoLease() {
 		return false
 	}
 	for n := range v.Nodes() {

@@ -64,7 +64,7 @@ func (v *View) hasEligibleBesides(node api.NodeID) bool {
 // command as the loss, so nobody takes the loss for a failure.
 func (c *change) retryLost(id api.ProcessID) {
 	p, ok := c.Process(id)
-	if !ok || c.Format() < FormatV05 || p.Observed.State != api.StateLost || !c.repeatable(p) {
+	if !ok || c.older().lostWorkIsFinal() || p.Observed.State != api.StateLost || !c.repeatable(p) {
 		return
 	}
 	next := api.Process{

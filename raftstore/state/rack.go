@@ -65,7 +65,7 @@ func (cmd ConfigureRack) apply(c *change) *api.Error {
 	cmd.Rack.LeasesExtended = c.rack.LeasesExtended
 	if c.rack.DomainSet {
 		cmd.Rack.Domain = c.rack.Domain
-	} else if c.format >= FormatHeld && cmd.Rack.Domain != c.rack.Domain {
+	} else if !c.older().formerDomainsAreDropped() && cmd.Rack.Domain != c.rack.Domain {
 		former := c.rack.without(cmd.Rack.Domain)
 		cmd.Rack.Former = api.TextsOf(former[:min(len(former), formerDomainsMax)])
 	}
@@ -84,7 +84,7 @@ func (c *change) saveRack(r Rack) {
 	c.rack = r
 	c.changes.All = true
 	switch {
-	case r.Domain != old.Domain && c.Format() >= FormatV06:
+	case r.Domain != old.Domain && !c.older().onlySetDomainClaims():
 		c.claimDomain()
 	case r.Console != old.Console:
 		c.claimConsole()

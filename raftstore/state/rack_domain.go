@@ -48,7 +48,7 @@ func (cmd SetDomain) apply(c *change) *api.Error {
 	old := rack.Domain
 	rack.Domain, rack.Former, rack.DomainSet = cmd.Domain, api.TextsOf(former), true
 	c.saveRack(rack)
-	if c.Format() < FormatV06 { // in later formats, saveRack does this
+	if c.older().onlySetDomainClaims() { // in later formats, saveRack does this
 		c.claimDomain()
 	}
 	c.changeTable()

@@ -10,7 +10,6 @@ import (
 
 // Reclaim gives up an old build with its releases, or the local copy of a dump that the bucket has, because a disk is
 // low on space. It is rejected unless Spare has it, so whatever came into use since the leader's decision stays.
-// Before FormatV06, it also deletes the only copy of an old backup. Only a leader of version 0.5 asks for that.
 type Reclaim struct {
 	App    api.AppName
 	Build  api.BuildID  `json:",omitzero"`
@@ -31,7 +30,7 @@ const (
 // Spare returns what the rack may delete of an app when it needs space.
 func (v *View) Spare(a *api.App, now time.Time) map[Reclaim]bool {
 	spare := map[Reclaim]bool{}
-	if v.Format() < FormatV05 || a.Deleting || a.Rename != nil {
+	if v.older().nothingIsSpare() || a.Deleting || a.Rename != nil {
 		return spare
 	}
 	needed := v.neededBuilds(a, now)
@@ -51,7 +50,7 @@ func (v *View) Spare(a *api.App, now time.Time) map[Reclaim]bool {
 
 // spareInV05 reports whether version 0.5 accepts a command that deletes a backup.
 func (v *View) spareInV05(a *api.App, cmd Reclaim, now time.Time) bool {
-	if v.Format() != FormatV05 || a.Deleting || a.Rename != nil || cmd.Build != "" {
+	if !v.older().onlyCopiesAreSpare() || a.Deleting || a.Rename != nil || cmd.Build != "" {
 		return false
 	}
 	if cmd.Volume == "" {

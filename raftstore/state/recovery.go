@@ -109,7 +109,7 @@ func (v *View) IsCopy(epoch string) bool {
 	if life := v.Recovery().Life; life.ID != "" {
 		return life.Epoch != epoch
 	}
-	return v.format >= FormatVolumes && epoch != "" && !strings.HasPrefix(epoch, "1-")
+	return !v.older().restoredRackOwnsBucket() && epoch != "" && !strings.HasPrefix(epoch, "1-")
 }
 
 // LastAudit returns the newest event that a user has caused; nil for none.

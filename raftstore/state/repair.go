@@ -52,7 +52,10 @@ func (cmd RecordRepairs) apply(c *change) *api.Error {
 // noteNewStore gives up the processes of a node whose agent has lost its store, and with it its secret. The agent has
 // removed their containers. If they stayed assigned, it would run a task or a migration for a second time.
 func (c *change) noteNewStore(old, n *api.Node) {
-	if c.Format() < FormatV05 || old == nil || old.ProofHash == "" || n.ProofHash == "" || old.ProofHash == n.ProofHash {
+	if c.older().newStoresKeepProcesses() {
+		return
+	}
+	if old == nil || old.ProofHash == "" || n.ProofHash == "" || old.ProofHash == n.ProofHash {
 		return
 	}
 	c.event("node.repaired", "", string(n.ID), n.Name+": the agent has a new agent.db, so its processes are replaced")

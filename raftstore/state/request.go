@@ -35,7 +35,7 @@ func (c *change) saveOutcome(id api.RequestID, o Outcome) {
 		stored.Message = c.storedMessage(o.Err)
 		o.Err = &stored
 	}
-	if o.Err != nil && c.Format() < FormatOperations {
+	if o.Err != nil && c.older().reasonsAreOmitted() {
 		o.Err = &api.Error{Code: o.Err.Code, Message: o.Err.Message, Err: o.Err.Err}
 	}
 	put(c, &c.requests, string(id), &o)

@@ -89,7 +89,7 @@ func sameDefaultSizes(x, y *api.ServiceSpec) bool {
 }
 
 // Overcommits reports whether the sizes of a node's processes may add up to more than the node has.
-func (v *View) Overcommits() bool { return v.format >= FormatV05 }
+func (v *View) Overcommits() bool { return !v.older().nodesNeverOvercommit() }
 
 // CanGrow reports whether a pool will get another node if a process waits for one.
 func (v *View) CanGrow(pool api.PoolName) bool {

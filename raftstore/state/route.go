@@ -150,10 +150,10 @@ func targetKey(k api.ServiceKey, t api.Target) string {
 	return strings.Join([]string{k.String(), string(t.Process), t.Addr}, " ")
 }
 
-// equalRoutes ignores the limit of WebSockets before FormatBalancers, as released versions do.
+// equalRoutes reports whether two lists of routes have the same settings and targets.
 func (c *change) equalRoutes(a, b []api.Route) bool {
 	return slices.EqualFunc(a, b, func(x, y api.Route) bool {
-		if c.Format() < FormatBalancers {
+		if c.older().routesIgnoreWebSocketTimeout() {
 			x.WebSocketTimeout = y.WebSocketTimeout
 		}
 		return x.SameSettings(&y) && slices.Equal(x.Targets, y.Targets)

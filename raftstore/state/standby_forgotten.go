@@ -19,15 +19,14 @@ type Forgotten struct {
 	Next []string
 }
 
-// ForgottenOf returns what the leader has found out about the roles of a database; nil if they are right. It changes
-// no result of Apply below FormatForgotten.
+// ForgottenOf returns what the leader has found out about the roles of a database; nil if they are right.
 func (v *View) ForgottenOf(r *api.VolumeRecord) *Forgotten {
 	s := r.Newest()
 	switch {
 	case s != nil && !v.Removed(s.Node):
 		f := &Forgotten{Newest: s, Cause: fmt.Sprintf(
 			"node %s has the newest data of %s, from a switch that the servers have forgotten", s.NodeName, r.Name())}
-		if v.Format() < FormatForgotten {
+		if v.older().revertsSkipStandbys() {
 			f.Next = []string{"slipway rack upgrade --finish"}
 		}
 		f.Next = append(f.Next, api.RevertCommand(r.App, r.Name(), s.Number))

@@ -183,7 +183,7 @@ func (cmd RemoveTeam) apply(c *change) *api.Error {
 	for _, channel := range slices.Collect(c.ChannelsBeside(api.ChannelKey{Team: cmd.Team})) {
 		c.eraseChannel(channel.ChannelKey)
 	}
-	if c.Format() >= FormatV05 { // a later team of this name must not get its shared variables
+	if !c.older().sharedVariablesOutliveTeams() { // a later team of this name must not get its shared variables
 		dropAll(c, &c.shared, string(cmd.Team)+"/")
 	}
 	drop(c, &c.teams, string(cmd.Team))

@@ -84,7 +84,7 @@ func (v *View) roomOfApp(t *api.Team, app api.AppName) Room {
 // yielding returns the previews of a team that can give way, the one that expires first at the beginning.
 func (v *View) yielding(team api.TeamName) (all []*api.App) {
 	for a := range v.AppsOf(team) {
-		if v.format >= FormatCompany && isPreview(a) && !a.Deleting && !a.Locked && !a.Expires.IsZero() {
+		if !v.older().previewsNeverYield() && isPreview(a) && !a.Deleting && !a.Locked && !a.Expires.IsZero() {
 			all = append(all, a)
 		}
 	}

@@ -271,7 +271,7 @@ func (cmd RunTimer) apply(c *change) *api.Error {
 	switch {
 	case !cmd.Due.IsZero():
 		next.Last, next.Note = cmd.Due, cmd.Note
-	case c.Format() >= formatClocks && next.Last.After(next.Next):
+	case !c.older().timersKeepFutureRuns() && next.Last.After(next.Next):
 		next.Last = time.Time{} // set by a clock that was ahead
 	}
 	if !cmd.Asked {

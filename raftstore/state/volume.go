@@ -15,9 +15,9 @@ import (
 func volumeKey(r *api.VolumeRecord) string { return r.Key().String() + "/" + string(r.ID) }
 
 // Volumes returns the records of the volumes of an app, by service and slot. Of those for the same slot, the oldest
-// comes first: new copies go to its node. Before FormatVolumes, they are derived from the processes.
+// comes first: new copies go to its node.
 func (v *View) Volumes(app api.AppName) []*api.VolumeRecord {
-	if v.format < FormatVolumes {
+	if v.older().volumesHaveNoRecords() {
 		return v.DerivedVolumes(app)
 	}
 	return slices.SortedStableFunc(table.Values(v.volumes, string(app)+"/"), volumeOrder)
@@ -25,7 +25,7 @@ func (v *View) Volumes(app api.AppName) []*api.VolumeRecord {
 
 // VolumesOf is Volumes for one service.
 func (v *View) VolumesOf(k api.ServiceKey) []*api.VolumeRecord {
-	if v.format < FormatVolumes {
+	if v.older().volumesHaveNoRecords() {
 		return slices.DeleteFunc(v.DerivedVolumes(k.App), func(r *api.VolumeRecord) bool { return r.Service != k.Service })
 	}
 	return v.RecordedVolumes(k)
@@ -239,7 +239,7 @@ func (c *change) adoptVolumes(app api.AppName) {
 // volumeSpec returns the spec of a process that uses the volumes of its service. The separate databases that try and
 // restore backups do not, and neither do one-offs of a resource.
 func (c *change) volumeSpec(p *api.Process) (*api.ServiceSpec, bool) {
-	if c.Format() < FormatVolumes {
+	if c.older().volumesHaveNoRecords() {
 		return nil, false
 	}
 	spec, ok := c.Spec(p.Release, p.Service)
@@ -349,7 +349,7 @@ func (c *change) replaced(p *api.Process, spec *api.ServiceSpec) bool {
 // leaveVolumes records that a node with volumes is removed. Services wait until somebody restores their data or gives
 // them up, except those that have other volumes on each node.
 func (c *change) leaveVolumes(n *api.Node) {
-	if c.Format() < FormatVolumes {
+	if c.older().volumesHaveNoRecords() {
 		return
 	}
 	for _, r := range c.VolumesOn(n.ID) {

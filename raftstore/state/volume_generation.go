@@ -43,7 +43,7 @@ func (DropGeneration) Type() string { return "drop_generation" }
 // volume returns a copy of a record, which may be changed.
 func (c *change) volume(app api.AppName, id api.VolumeID) (api.VolumeRecord, *api.Error) {
 	r, ok := c.Volume(app, id)
-	if !ok || c.Format() < FormatVolumes {
+	if !ok || c.older().volumesHaveNoRecords() {
 		return api.VolumeRecord{}, api.NotFoundSee("volume", string(id), nil, "slipway volumes -a "+string(app))
 	}
 	own := *r
@@ -106,7 +106,7 @@ func (c *change) inUseFromNow(r *api.VolumeRecord, g api.Generation) api.Generat
 	}
 	latest := slices.MaxFunc(known, func(a, b api.Generation) int { return a.Rank().Compare(b.Rank()) }).Rank()
 	g.Since, g.Order = c.at, time.Time{}
-	if latest.After(c.at) && c.Format() >= FormatV05 {
+	if latest.After(c.at) && !c.older().datesAreTrusted() {
 		g.Order = latest.Add(time.Second)
 	}
 	return g
@@ -146,7 +146,7 @@ func (cmd RevertVolume) apply(c *change) *api.Error {
 	if err != nil {
 		return err
 	}
-	if s := r.Newest(); s != nil && s.Number == cmd.Generation && !r.Restoring() && c.Format() >= FormatForgotten {
+	if s := r.Newest(); s != nil && s.Number == cmd.Generation && !r.Restoring() && !c.older().revertsSkipStandbys() {
 		if err := c.beginRevert(&r, s.Generation); err != nil {
 			return err
 		}

@@ -32,7 +32,7 @@ func (v *View) LossOf(r *api.VolumeRecord) *api.Loss {
 	if r.PerNode && (!known || n.Status == api.NodeDown) {
 		return nil // the other nodes have their own
 	}
-	if v.format < FormatVolumes {
+	if v.older().volumesHaveNoRecords() {
 		l.Next = append(l.Next, "slipway rack upgrade --finish")
 	}
 	if f := v.ForgottenOf(r); f != nil && f.Newest != nil {

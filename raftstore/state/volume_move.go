@@ -102,7 +102,7 @@ func (v *View) Stuck(r *api.VolumeRecord) string {
 	switch {
 	case r.PerNode || r.Moving() || r.Restoring() || len(r.Current.Used) == 0 || v.LossOf(r) != nil:
 		return ""
-	case v.format < FormatVolumes:
+	case v.older().volumesHaveNoRecords():
 		return "volumes move when the upgrade of the rack is finished: slipway rack upgrade --finish"
 	}
 	if _, err := v.MoveTarget(r, ""); err != nil {

@@ -19,7 +19,7 @@ func (v *View) FreeOn(n *api.Node) api.Amount { return n.Available().Sub(v.Used(
 func (v *View) RoomOn(n *api.Node) api.Amount {
 	room := v.FreeOn(n)
 	for p := range v.TransientOn(n.ID) {
-		if p.Kind == api.KindTask && v.format >= FormatOperations {
+		if p.Kind == api.KindTask && !v.older().dataReservesNoRoom() {
 			room = room.Add(p.Ask)
 		}
 	}
@@ -29,7 +29,7 @@ func (v *View) RoomOn(n *api.Node) api.Amount {
 // Arrivals returns the room that nodes need for copies whose data are on their way there, and for standbys that have
 // no process.
 func (v *View) Arrivals() (all []api.Arrival) {
-	if v.format < FormatOperations {
+	if v.older().dataReservesNoRoom() {
 		return nil
 	}
 	for r := range v.AllVolumes() {
@@ -76,7 +76,7 @@ func (v *View) arrivesAt(r *api.VolumeRecord) api.NodeID {
 	switch {
 	case r.Moving() && !r.Move.Switch:
 		return r.Move.Into.Node
-	case r.RestoringFiles(), r.Restoring() && r.Restore.Filled && v.format >= FormatOperations:
+	case r.RestoringFiles(), r.Restoring() && r.Restore.Filled && !v.older().dataReservesNoRoom():
 		return r.Restore.Into.Node
 	}
 	return ""
@@ -87,7 +87,7 @@ func (v *View) roomFor(r *api.VolumeRecord, n *api.Node) api.Amount {
 	room := v.RoomOn(n)
 	if n.ID == r.Current.Node {
 		for _, p := range v.UsersOf(r) {
-			if p.Kind != api.KindTask || v.format < FormatOperations { // or RoomOn has counted it
+			if p.Kind != api.KindTask || v.older().dataReservesNoRoom() { // or RoomOn has counted it
 				room = room.Add(p.Ask)
 			}
 		}

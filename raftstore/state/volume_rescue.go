@@ -29,7 +29,7 @@ func (c *change) mayKeep(p *api.Process, at string) bool {
 		return true
 	}
 	lost := slices.ContainsFunc(c.Seen(p).AllStrays(), func(s api.Stray) bool { return s.Path == at })
-	return c.Format() >= FormatV05 && !lost && isCopy(p) && endedRecently(p, c.at) &&
+	return !c.older().rescuesNeedReports() && !lost && isCopy(p) && endedRecently(p, c.at) &&
 		path.IsAbs(at) && at == path.Clean(at)
 }
 

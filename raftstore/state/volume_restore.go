@@ -142,7 +142,7 @@ func (cmd EndRestore) apply(c *change) *api.Error {
 	case r.Restore.KeepsData():
 		c.useCopy(&r, cmd.Notes)
 	default:
-		if c.Format() >= FormatV06 {
+		if !c.older().restoresDropNotes() {
 			r.Restore.Message = cmd.Notes
 		}
 		c.useFilled(&r)
@@ -199,7 +199,7 @@ func Interrupted(r *api.Restore) bool {
 
 // takeVolumes removes the records of a deleted app, and returns them.
 func (c *change) takeVolumes(app api.AppName) (all []*api.VolumeRecord) {
-	if c.Format() < FormatVolumes {
+	if c.older().volumesHaveNoRecords() {
 		return nil
 	}
 	for _, known := range c.Volumes(app) {

@@ -27,10 +27,10 @@ func (v *View) Sharers(home api.ServiceKey) (all []*api.ServiceSpec) {
 	return all
 }
 
-// mayHaveOtherUsers reports whether a record can be in use without the service that it is named after. Since FormatV05,
-// that service may have been renamed.
+// mayHaveOtherUsers reports whether a record can be in use without the service that it is named after, which may have
+// been renamed.
 func (v *View) mayHaveOtherUsers(r *api.VolumeRecord) bool {
-	return len(r.Shared) > 0 || !r.Serves() && v.format >= FormatV05
+	return len(r.Shared) > 0 || !r.Serves() && !v.older().servicesKeepTheirNames()
 }
 
 func keepsVolumes(spec *api.ServiceSpec) bool {
@@ -101,7 +101,7 @@ func (v *View) wantedOn(r *api.VolumeRecord) (all []api.ServiceKey) {
 // and in the next. Want does not show that while an old copy must end before its successor starts.
 func (v *View) comesBack(s *api.Service, r *api.VolumeRecord) bool {
 	a, ok := v.App(r.App)
-	if !ok || a.Deleting || v.format < FormatOperations {
+	if !ok || a.Deleting || v.older().gapsFreeVolumes() {
 		return false
 	}
 	asks := func(release api.ReleaseID) bool {

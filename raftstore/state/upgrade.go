@@ -1,0 +1,25 @@
+package state
+
+// upgradeFrom converts the records that the rack's new format stores differently. It runs inside RaiseFormat, so the
+// order of its steps is part of the log's meaning. A conversion that ordinary commands can do belongs in server/migrate.
+func (c *change) upgradeFrom(from older) {
+	ends := func(difference func(older) bool) bool { return difference(from) && !difference(c.older()) }
+	if ends(older.hostsHaveNoOwner) {
+		c.assignHosts()
+	}
+	if ends(older.volumesHaveNoRecords) {
+		for a := range c.Apps() {
+			c.adoptVolumes(a.Name)
+			c.noteBackupLimits(a)
+		}
+	}
+	if ends(older.tokensFollowNames) {
+		c.bindTokens()
+	}
+	if ends(older.pausesHaveNoReason) {
+		c.markMovePauses()
+	}
+	if ends(older.processesShareUsers) {
+		c.defaultUserNamespaces()
+	}
+}
