@@ -112,6 +112,8 @@ type Build struct {
 	Description string    `json:"description,omitempty"`
 	GitSHA      string    `json:"git_sha,omitempty"`
 	Created     time.Time `json:"created"`
+	// Sequence is higher for a later build, whatever the clocks say. It is 0 in the records of older versions.
+	Sequence uint64 `json:"sequence,omitzero" since:"16"`
 	// Source is the digest ("sha256:…") of the uploaded tar in the rack's object store.
 	// Empty for a build of image services only.
 	Source string `json:"source,omitempty"`
@@ -163,6 +165,14 @@ type Build struct {
 	Notes []string `json:"notes,omitempty" since:"14"`
 	// Places has the resources that the rack has put elsewhere than their types ask for.
 	Places map[ResourceName]Place `json:"places,omitempty" since:"13"`
+}
+
+// Precedes reports whether a build was created before another one.
+func (b *Build) Precedes(other *Build) bool {
+	if b.Sequence != other.Sequence {
+		return b.Sequence < other.Sequence
+	}
+	return b.Created.Before(other.Created)
 }
 
 // Imported reports whether a build was created with its images, so that there is nothing to build.
@@ -239,13 +249,15 @@ func (i Image) Ref() string { return RackHost + "/" + i.Repository + "@" + i.Dig
 
 // Release is a numbered, immutable combination of a build, an environment and a manifest.
 type Release struct {
-	ID          ReleaseID `json:"id"`
-	App         AppName   `json:"app"`
-	Number      int       `json:"number"` // v1, v2, … per app
-	Build       BuildID   `json:"build,omitempty"`
-	Created     time.Time `json:"created"`
-	Author      string    `json:"author"`
-	Description string    `json:"description,omitempty"`
+	ID      ReleaseID `json:"id"`
+	App     AppName   `json:"app"`
+	Number  int       `json:"number"` // v1, v2, … per app
+	Build   BuildID   `json:"build,omitempty"`
+	Created time.Time `json:"created"`
+	// Sequence is higher for a later build, whatever the clocks say. It is 0 in the records of older versions.
+	Sequence    uint64 `json:"sequence,omitzero" since:"16"`
+	Author      string `json:"author"`
+	Description string `json:"description,omitempty"`
 	// Manifest is the text as it was in the build, not interpolated.
 	Manifest string `json:"manifest,omitempty"`
 	// Services is the result of the manifest and the environment, without secret values.

@@ -35,6 +35,8 @@ type Deployment struct {
 	Created  time.Time        `json:"created"`
 	Ended    time.Time        `json:"ended,omitzero"`
 	Status   DeploymentStatus `json:"status"`
+	// Sequence is higher for a later deployment, whatever the clocks say. It is 0 in the records of older versions.
+	Sequence uint64 `json:"sequence,omitzero" since:"16"`
 	// Cause says in one sentence why the deployment has its status.
 	Cause string `json:"cause,omitempty"`
 	// Failure says what made it fail; nil if nothing did.

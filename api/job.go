@@ -199,8 +199,10 @@ type JobInfo struct {
 	After   JobID     `json:"after,omitempty"`
 	Key     string    `json:"key,omitempty"`
 	Created time.Time `json:"created"`
-	Started time.Time `json:"started,omitzero"`
-	Ended   time.Time `json:"ended,omitzero"`
+	// Sequence is higher for a later job, whatever the clocks say. It is 0 in the records of older versions.
+	Sequence uint64    `json:"sequence,omitzero"`
+	Started  time.Time `json:"started,omitzero"`
+	Ended    time.Time `json:"ended,omitzero"`
 	// These count tasks, and add up to Tasks. After the end, Waiting counts those without a result.
 	Succeeded int `json:"succeeded"`
 	Failed    int `json:"failed"`

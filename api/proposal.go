@@ -74,6 +74,8 @@ type Proposal struct {
 	Author  string         `json:"author"`
 	Reason  string         `json:"reason,omitempty"`
 	Created time.Time      `json:"created"`
+	// Sequence is higher for a later proposal, whatever the clocks say. It is 0 in the records of older versions.
+	Sequence uint64 `json:"sequence,omitzero" since:"16"`
 	// Authors are the names of all who have a part in the change. They cannot approve it.
 	Authors []string `json:"authors,omitempty"`
 	// Asked means that it needs an approval even if the app has no such gate.

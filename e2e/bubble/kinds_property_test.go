@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"slipway/api"
 	"slipway/api/client"
@@ -27,7 +26,6 @@ func TestEverydayChangesWorkAlikeForAllKindsOfApps(t *testing.T) {
 					e.deployCode("shop")
 					e.check()
 					for _, change := range e.sequence() {
-						wait(time.Second) // a deployment that restarts nothing takes no virtual time, and has no order then
 						change(e)
 						e.check()
 					}

@@ -357,6 +357,7 @@ func (c *change) undeleteReleases(d *DeletedApp) {
 	for _, past := range d.Deployments {
 		c.saveDeployment(past)
 	}
+	c.numberDeployments(&d.App)
 	for _, s := range d.Services {
 		if spec, ok := c.Spec(d.App.Release, s.Key.Service); ok && len(spec.DependsOn) > 0 {
 			s.Want = nil // the deployment starts it in its turn

@@ -76,7 +76,7 @@ func (c *change) notePulls(p *api.Process, pulls []api.Pull) {
 // saveBuild stores a build.
 func (c *change) saveBuild(b api.Build) {
 	put(c, &c.builds, string(b.ID), &b)
-	put(c, &c.buildsOf, newestFirst(b.App, b.Created, string(b.ID)), &b)
+	put(c, &c.buildsOf, newestFirst(b.App, b.Sequence, b.Created, string(b.ID)), &b)
 	set(c, &c.buildsOpen, !b.Status.Ended(), string(b.ID), string(b.ID))
 	c.changes.build(b.ID)
 }
@@ -84,7 +84,7 @@ func (c *change) saveBuild(b api.Build) {
 // eraseBuild removes a build.
 func (c *change) eraseBuild(b *api.Build) {
 	drop(c, &c.builds, string(b.ID))
-	drop(c, &c.buildsOf, newestFirst(b.App, b.Created, string(b.ID)))
+	drop(c, &c.buildsOf, newestFirst(b.App, b.Sequence, b.Created, string(b.ID)))
 	drop(c, &c.buildsOpen, string(b.ID))
 }
 
@@ -113,7 +113,7 @@ func (cmd CreateBuild) apply(c *change) *api.Error {
 			return err
 		}
 	}
-	b.Status, b.Created = api.BuildCreated, c.at
+	b.Status, b.Created, b.Sequence = api.BuildCreated, c.at, c.nextSequence()
 	if b.Imported() {
 		b.Started = c.at
 	}

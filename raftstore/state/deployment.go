@@ -53,7 +53,7 @@ func (v *View) DeploymentsOpen() iter.Seq[*api.Deployment] {
 // saveDeployment stores a deployment.
 func (c *change) saveDeployment(d api.Deployment) {
 	put(c, &c.deployments, string(d.ID), &d)
-	put(c, &c.deploymentsOf, newestFirst(d.App, d.Created, string(d.ID)), &d)
+	put(c, &c.deploymentsOf, newestFirst(d.App, d.Sequence, d.Created, string(d.ID)), &d)
 	set(c, &c.deploysOpen, !d.Status.Ended(), string(d.ID), string(d.ID))
 	c.changes.MarkApp(d.App)
 }
@@ -61,7 +61,7 @@ func (c *change) saveDeployment(d api.Deployment) {
 // eraseDeployment removes a deployment.
 func (c *change) eraseDeployment(d *api.Deployment) {
 	drop(c, &c.deployments, string(d.ID))
-	drop(c, &c.deploymentsOf, newestFirst(d.App, d.Created, string(d.ID)))
+	drop(c, &c.deploymentsOf, newestFirst(d.App, d.Sequence, d.Created, string(d.ID)))
 	drop(c, &c.deploysOpen, string(d.ID))
 }
 
@@ -94,6 +94,7 @@ func (cmd CreateDeployment) apply(c *change) *api.Error {
 		c.supersede(*old, d.Release)
 	}
 	d.Created, d.Status, d.Previous, d.Progress = c.at, api.DeployRunning, a.Release, c.at
+	d.Sequence = c.nextSequence()
 	if !cmd.AtOnce {
 		d.Canaries = beginCanary(r.Services)
 	}
@@ -208,7 +209,7 @@ func (cmd UpdateDeployment) apply(c *change) *api.Error {
 	}
 	d := cmd.Deployment
 	d.App, d.Release, d.Previous, d.Author, d.Created = old.App, old.Release, old.Previous, old.Author, old.Created
-	d.Cancel, d.Canaries, d.Rehearsal = d.Cancel || old.Cancel, old.Canaries, old.Rehearsal
+	d.Sequence, d.Cancel, d.Canaries, d.Rehearsal = old.Sequence, d.Cancel || old.Cancel, old.Canaries, old.Rehearsal
 	c.stopRehearsal(&d)
 	if d.Status.Ended() && d.Ended.IsZero() {
 		d.Ended = c.at

@@ -116,7 +116,7 @@ func (cmd CreateJob) apply(c *change) *api.Error {
 	if err := c.openJob(&j); err != nil {
 		return err
 	}
-	j.Created, j.Todo = c.at, ranges.Below(j.Spec.Tasks)
+	j.Created, j.Sequence, j.Todo = c.at, c.nextSequence(), ranges.Below(j.Spec.Tasks)
 	c.saveJob(j)
 	c.value = string(j.ID)
 	c.event("job.created", j.App, string(j.ID), string(j.Spec.Name))

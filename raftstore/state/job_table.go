@@ -1,7 +1,6 @@
 package state
 
 import (
-	"fmt"
 	"iter"
 	"slices"
 	"sort"
@@ -43,6 +42,8 @@ type Job struct {
 	Moved   time.Time `json:"moved"`
 	Started time.Time `json:"started,omitzero"`
 	Ended   time.Time `json:"ended,omitzero"`
+	// Sequence is as in api.JobInfo.
+	Sequence uint64 `json:"sequence,omitzero" since:"16"`
 
 	Todo     ranges.Set        `json:"todo,omitempty"`
 	Again    []Again           `json:"again,omitempty"` // by time
@@ -218,8 +219,8 @@ func (c *change) saveJob(j Job) {
 // indexJob updates the indexes for a job that is kept or removed.
 func (c *change) indexJob(j *Job, kept bool) {
 	id := string(j.ID)
-	set(c, &c.jobsOf, kept, newestFirst(j.App, j.Created, id), id)
-	set(c, &c.jobsOpen, kept && !j.Status.Ended(), fmt.Sprintf("%020d%s", j.Created.UnixNano(), id), id)
+	set(c, &c.jobsOf, kept, newestFirst(j.App, j.Sequence, j.Created, id), id)
+	set(c, &c.jobsOpen, kept && !j.Status.Ended(), oldestFirst(j.Sequence, j.Created, id), id)
 	set(c, &c.jobsAfter, kept && j.Blocked && !j.Status.Ended(), string(j.After)+id, id)
 	if j.Key != "" {
 		set(c, &c.jobKeys, kept, string(j.App)+"/"+j.Key, id)

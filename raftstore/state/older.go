@@ -262,3 +262,8 @@ func (o older) stopsHaveNoCause() bool { return o < FormatV06 }
 
 // A successful restore does not keep the notes from loading its backup.
 func (o older) restoresDropNotes() bool { return o < FormatV06 }
+
+// Before format 16.
+
+// Builds, deployments, proposals and jobs have no Sequence. They are ordered by their times, and then by their IDs.
+func (o older) clocksOrderRecords() bool { return o < FormatV07 }

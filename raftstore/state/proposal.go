@@ -117,8 +117,9 @@ func (v *View) Proposal(k ProposalKey) (*Proposal, bool) { return table.Get(v.pr
 
 // Proposals returns the proposals of an app, newest first.
 func (v *View) Proposals(app api.AppName) []*Proposal {
-	return slices.SortedStableFunc(table.Values(v.proposals, string(app)+"/"),
-		func(a, b *Proposal) int { return b.Created.Compare(a.Created) })
+	return slices.SortedStableFunc(table.Values(v.proposals, string(app)+"/"), func(a, b *Proposal) int {
+		return cmp.Or(cmp.Compare(b.Sequence, a.Sequence), b.Created.Compare(a.Created))
+	})
 }
 
 // ProposalsWaiting iterates over the proposals of all apps that wait.
@@ -224,7 +225,7 @@ func (cmd HoldBuild) apply(c *change) *api.Error {
 }
 
 func (c *change) createProposal(a *api.App, p Proposal) *api.Error {
-	p.Created, p.Status, p.Change.Set = c.at, api.ProposalWaiting, nil
+	p.Created, p.Sequence, p.Status, p.Change.Set = c.at, c.nextSequence(), api.ProposalWaiting, nil
 	if why := c.Stale(&p, c.at); why != "" {
 		return api.Errorf(api.CodeConflict, "nothing was proposed, because %s; try again", why)
 	}
@@ -426,6 +427,7 @@ func (c *change) deployProposed(cmd CarryOut) *api.Error {
 	if cmd.Build != nil {
 		b := *cmd.Build
 		b.Status, b.Created, b.Started, b.Ended = api.BuildComplete, c.at, c.at, c.at
+		b.Sequence = c.nextSequence()
 		b.Release, b.Deployment = cmd.Deployment.Deployment.Release, cmd.Deployment.Deployment.ID
 		c.saveBuild(b)
 	}

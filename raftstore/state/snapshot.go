@@ -19,6 +19,7 @@ type snapshotHeader struct {
 	Format        uint32 `json:"format"`
 	Index         uint64 `json:"index"`
 	RoutesVersion uint64 `json:"routes_version"`
+	Sequence      uint64 `json:"sequence,omitzero"`
 	Rack          Rack   `json:"rack"`
 }
 
@@ -32,7 +33,9 @@ type snapshotRecord struct {
 func (v *View) Encode(w io.Writer) error {
 	b := bufio.NewWriterSize(w, 256<<10)
 	enc := json.NewEncoder(b)
-	h := snapshotHeader{Format: v.format, Index: v.index, RoutesVersion: v.routesVersion, Rack: v.rack}
+	h := snapshotHeader{
+		Format: v.format, Index: v.index, RoutesVersion: v.routesVersion, Sequence: v.sequence, Rack: v.rack,
+	}
 	if err := enc.Encode(h); err != nil {
 		return fmt.Errorf("encode snapshot header: %w", err)
 	}
@@ -217,7 +220,7 @@ func decodeView(r io.Reader, formats api.Formats) (*View, error) {
 			return nil, fmt.Errorf("decode %s %q: %w", rec.Table, rec.Key, err)
 		}
 	}
-	c.routesVersion = h.RoutesVersion
+	c.routesVersion, c.sequence = h.RoutesVersion, h.Sequence
 	return &c.View, nil
 }
 

@@ -22,4 +22,9 @@ func (c *change) upgradeFrom(from older) {
 	if ends(older.processesShareUsers) {
 		c.defaultUserNamespaces()
 	}
+	if ends(older.clocksOrderRecords) {
+		for a := range c.Apps() {
+			c.numberDeployments(a)
+		}
+	}
 }

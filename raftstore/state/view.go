@@ -1,9 +1,7 @@
 package state
 
 import (
-	"encoding/binary"
 	"net/netip"
-	"strings"
 	"time"
 
 	"slipway/api"
@@ -19,6 +17,7 @@ type View struct {
 	routesVersion uint64
 	format        uint32
 	lastEvent     uint64 // number of the last event that was kept
+	sequence      uint64 // see nextSequence
 	rack          Rack
 	// written has the sets of processesOf that this change owns. The reports in one entry of the log name the same
 	// services again and again, and the table takes several times as long to search.
@@ -87,10 +86,10 @@ type View struct {
 	// Indexes are derived, so snapshots do not contain them. String values are primary keys. Where a record is stored
 	// together with its index, the index has the record itself: a look-up for each would take ten times as long.
 	appsOf        table.Table[string]          // team/app
-	buildsOf      table.Table[*api.Build]      // app NUL inverted time, id
+	buildsOf      table.Table[*api.Build]      // see newestFirst
 	buildsOpen    table.Table[string]          // id
 	releasesOf    table.Table[*api.Release]    // app NUL inverted number
-	deploymentsOf table.Table[*api.Deployment] // app NUL inverted time, id
+	deploymentsOf table.Table[*api.Deployment] // see newestFirst
 	deploysOpen   table.Table[string]          // id
 	proposalsOpen table.Table[string]          // that wait
 	automatic     table.Table[string]          // apps with an automatic pipeline
@@ -106,8 +105,8 @@ type View struct {
 	tokenByHash   table.Table[string]          // hash
 	subnets       table.Table[string]          // by subnet
 	timersDue     table.Table[string]          // not suspended, by due time
-	jobsOf        table.Table[string]          // app NUL inverted time, id
-	jobsOpen      table.Table[string]          // time, id
+	jobsOf        table.Table[string]          // see newestFirst
+	jobsOpen      table.Table[string]          // sequence, time, id
 	jobsAfter     table.Table[string]          // the job that it waits for, id
 	jobKeys       table.Table[string]          // app/key
 	backupsOpen   table.Table[string]          // being made or tried again
@@ -129,18 +128,6 @@ func newView() *View {
 
 // Index is the index of the last entry that the view contains.
 func (v *View) Index() uint64 { return v.index }
-
-// newestFirst is a key that sorts later times before earlier ones, and equal times by ID.
-func newestFirst(app api.AppName, at time.Time, id string) string {
-	var b strings.Builder
-	b.WriteString(string(app))
-	b.WriteByte(0)
-	var n [8]byte
-	binary.BigEndian.PutUint64(n[:], ^uint64(at.UnixNano()))
-	b.Write(n[:])
-	b.WriteString(id)
-	return b.String()
-}
 
 // Stamp stands for the processes of a service. If two views have equal stamps for it, they have the same processes.
 type Stamp struct{ set *processSet }

@@ -23,23 +23,25 @@ var pagedLists = []string{
 
 // position has the fields that order the items of a paged list. Each type of item has some of them.
 type position struct {
-	Created time.Time `json:"created,omitzero"`
-	ID      string    `json:"id,omitempty"`
-	Name    string    `json:"name,omitempty"`
-	Host    string    `json:"host,omitempty"`
-	App     string    `json:"app,omitempty"`
+	Sequence uint64    `json:"sequence,omitzero"`
+	Number   int       `json:"number,omitzero"` // of a release
+	Created  time.Time `json:"created,omitzero"`
+	ID       string    `json:"id,omitempty"`
+	Name     string    `json:"name,omitempty"`
+	Host     string    `json:"host,omitempty"`
+	App      string    `json:"app,omitempty"`
 }
 
 // compare puts the newest item first.
 func (p position) compare(q position) int {
-	return cmp.Or(q.Created.Compare(p.Created), cmp.Compare(p.ID, q.ID), cmp.Compare(p.Name, q.Name),
-		cmp.Compare(p.Host, q.Host), cmp.Compare(p.App, q.App))
+	return cmp.Or(cmp.Compare(q.Sequence, p.Sequence), cmp.Compare(q.Number, p.Number), q.Created.Compare(p.Created),
+		cmp.Compare(p.ID, q.ID), cmp.Compare(p.Name, q.Name), cmp.Compare(p.Host, q.Host), cmp.Compare(p.App, q.App))
 }
 
 func positionOf(item []byte) (p position, err error) {
 	err = json.Unmarshal(item, &p)
 	if p.ID != "" { // the other fields can change between two pages
-		p = position{Created: p.Created, ID: p.ID}
+		p = position{Sequence: p.Sequence, Number: p.Number, Created: p.Created, ID: p.ID}
 	}
 	return p, err
 }

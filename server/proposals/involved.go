@@ -170,13 +170,13 @@ func manifestEditors(v *state.View, running *api.Release, b *api.Build) (names [
 	}
 	var later *api.Build
 	for earlier := range v.SourceBuilds(b.App) {
-		if earlier.Created.After(b.Created) || !isHeld(earlier) || earlier.Status == api.BuildFailed {
+		if b.Precedes(earlier) || !isHeld(earlier) || earlier.Status == api.BuildFailed {
 			continue
 		}
 		if later != nil && editRemains(earlier, later, b) {
 			names = append(names, buildAuthors(later)...)
 		}
-		if later = earlier; !later.Created.After(base.Created) {
+		if later = earlier; !base.Precedes(later) {
 			break
 		}
 	}

@@ -208,7 +208,7 @@ func followsBase(v *state.View, before, next *api.Release) bool {
 func builtEarlier(v *state.View, r, than *api.Release) bool {
 	first, stored := v.Build(r.Build)
 	second, ok := v.Build(than.Build)
-	return stored && ok && first.Created.Before(second.Created)
+	return stored && ok && first.Precedes(second)
 }
 
 var dataActions = map[DataFate]api.PlanAction{

@@ -132,7 +132,7 @@ func (p *pass) deploymentMessage(d *api.Deployment) api.Message {
 func (p *pass) goesBack(before, r *api.Release) bool {
 	left, ok1 := p.v.Build(before.Build)
 	reached, ok2 := p.v.Build(r.Build)
-	return ok1 && ok2 && reached.Created.Before(left.Created)
+	return ok1 && ok2 && reached.Precedes(left)
 }
 
 // origin names the commit of a build, and who has made it.

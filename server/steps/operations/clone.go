@@ -42,7 +42,7 @@ func NextOfClone(v *state.View, c *state.Clone, ids *api.IDs) CloneStep {
 // buildOf returns the build that a clone has got from its origin: the first that no process has made; nil before that.
 func buildOf(v *state.View, c *state.Clone) (first *api.Build) {
 	for b := range v.Builds(c.App) {
-		if b.Process == "" && len(b.Images) > 0 && (first == nil || b.Created.Before(first.Created)) {
+		if b.Process == "" && len(b.Images) > 0 && (first == nil || b.Precedes(first)) {
 			first = b
 		}
 	}

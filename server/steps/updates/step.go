@@ -60,7 +60,7 @@ func imageChoosers(v *state.View, a *api.App) (names []string) {
 		first := runs
 		for b := range v.SourceBuilds(a.Name) {
 			has := slices.ContainsFunc(b.Services, func(s api.ServiceSpec) bool { return s.Image == spec.Image })
-			if has && !b.Created.After(first.Created) {
+			if has && !first.Precedes(b) {
 				first = b
 			}
 		}
