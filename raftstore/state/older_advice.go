@@ -32,7 +32,7 @@ var olderAdvice = []struct {
 // storedMessage returns the message of an error as the rack's format stores it.
 func (c *change) storedMessage(err *api.Error) string {
 	message := err.Message
-	if c.Format() > FormatV06 {
+	if !c.older().adviceHasHiddenNames() {
 		return message
 	}
 	for _, advice := range olderAdvice {
