@@ -58,6 +58,16 @@ const (
 	ReasonNoPort Reason = "no_port"
 )
 
+// These are the messages, or parts of them, that several packages write for the same reason. They are only for people.
+const (
+	VolumeMissing    = "has had data, and is missing on this node"
+	LeaderChanged    = "the leader of the rack changed meanwhile"
+	NoCopyLeft       = "no copy is left"
+	ProblemForgotten = "the copies have newer roles, which the servers have forgotten"
+	ProblemNewest    = "it has the data of the newest primary, which the servers have forgotten"
+	MovingPage       = "A database of this app is being moved. Please try again in a few minutes.\n"
+)
+
 // Because gives the error a reason, and returns it.
 func (e *Error) Because(r Reason) *Error {
 	e.Reason = r
@@ -70,6 +80,14 @@ func ReasonOf(err error) Reason {
 		return e.Reason
 	}
 	return ""
+}
+
+// HasReason reports whether an error has a reason.
+func HasReason(err error, r Reason) bool { return ReasonOf(err) == r }
+
+// IsNotFound reports whether an error says that there is no object of a kind with a name.
+func IsNotFound(err error, kind, name string) bool {
+	return CodeOf(err) == CodeNotFound && ObjectOf(err) == kind+"/"+name
 }
 
 // ObjectOf returns the Object of the error that ReasonOf finds.

@@ -110,10 +110,10 @@ func (r *VolumeRecord) Standby(number int32) *Standby {
 const ExitWasPrimary = 66
 
 // Has reports whether the Problem of a standby has a reason.
-func (s *Standby) Has(r Reason) bool { return r.Explains(s.Reason, s.Problem) }
+func (s *Standby) Has(r Reason) bool { return s.Reason == r }
 
 // Has reports whether the Problem of a primary has a reason.
-func (x *Replication) Has(r Reason) bool { return r.Explains(x.Reason, x.Problem) }
+func (x *Replication) Has(r Reason) bool { return x.Reason == r }
 
 // Newest returns the standby that has newer data than the generation in use, see ReasonNewestData; nil for none.
 func (r *VolumeRecord) Newest() *Standby {

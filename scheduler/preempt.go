@@ -108,7 +108,7 @@ func (r *run) promise(nodes *search, i int32, waiting *reasons) {
 	nodes.dirty = append(nodes.dirty, i)
 	nodes.addCopies(i, 1)
 	if slices.ContainsFunc(r.ending(i), isTask) {
-		waiting.hold(1, "%s on node %s", api.TasksGiveWay, nodes.c.ids[i])
+		waiting.hold(1, "tasks give way on node %s", nodes.c.ids[i])
 		waiting.reason = api.ReasonTasksGiveWay
 		return
 	}

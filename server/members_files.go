@@ -81,7 +81,7 @@ func (s *Server) lostBackups(ctx context.Context, nowhere []string) (troubles.Lo
 	nowhere = slices.Sorted(slices.Values(nowhere))
 	for b := range v.AllBackups() {
 		// A restored rack may find a dump in the folder of the rack before it, until its upload has looked there.
-		inherited := len(v.DumpFolders()) > 1 && !api.ReasonNoCopyLeft.Explains(b.StoreReason, b.StoreProblem)
+		inherited := len(v.DumpFolders()) > 1 && b.StoreReason != api.ReasonNoCopyLeft
 		if _, missing := slices.BinarySearch(nowhere, b.Digest); missing && b.Elsewhere == "" && !inherited {
 			lost[b.ID] = true
 		}

@@ -125,7 +125,10 @@ func KeptVolumes(spec *api.ServiceSpec, slot int) (names []string) {
 	return names
 }
 
-func (c *change) saveDeletedApp(d DeletedApp) { put(c, &c.deletedApps, d.ID, &d) }
+func (c *change) saveDeletedApp(d DeletedApp) {
+	c.older().explainDeletedApp(&d)
+	put(c, &c.deletedApps, d.ID, &d)
+}
 
 func (c *change) eraseDeletedApp(id string) { drop(c, &c.deletedApps, id) }
 

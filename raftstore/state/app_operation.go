@@ -158,7 +158,7 @@ func (cmd EndAppOperation) apply(c *change) *api.Error {
 	}
 	c.endAppOperation(&a, cmd.Failure)
 	c.saveApp(a)
-	if PausedForMove(c.Format(), &a) && !c.StoppedForMove(&a) {
+	if c.PausedForMove(&a) && !c.StoppedForMove(&a) {
 		return ResumeApp{App: a.Name}.apply(c)
 	}
 	return nil

@@ -41,7 +41,7 @@ func TestThePauseOfAMoveSurvivesTheUpgrade(t *testing.T) {
 		moving bool
 	}{{pause, true}, {RaiseFormat{To: FormatV05}, true}, {pause, false}} { // the last is a user's, with the same words
 		w.must(step.cmd)
-		if a, _ := w.View().App("shop"); PausedForMove(w.View().Format(), a) != step.moving {
+		if a, _ := w.View().App("shop"); w.View().PausedForMove(a) != step.moving {
 			t.Errorf("step %d: %+v", i, a.Pauses)
 		}
 	}

@@ -55,6 +55,7 @@ func (v *View) BackupsOpen() iter.Seq[*api.Backup] { return table.Joined(v.backu
 
 // saveBackup stores a backup.
 func (c *change) saveBackup(b api.Backup) {
+	c.older().explainBackup(&b)
 	key := BackupName(&b)
 	put(c, &c.backups, key, &b)
 	set(c, &c.backupsOpen, b.Status == api.BackupRunning, key, key)

@@ -75,6 +75,7 @@ func (c *change) notePulls(p *api.Process, pulls []api.Pull) {
 
 // saveBuild stores a build.
 func (c *change) saveBuild(b api.Build) {
+	c.older().explainBuild(&b)
 	put(c, &c.builds, string(b.ID), &b)
 	put(c, &c.buildsOf, newestFirst(b.App, b.Sequence, b.Created, string(b.ID)), &b)
 	set(c, &c.buildsOpen, !b.Status.Ended(), string(b.ID), string(b.ID))

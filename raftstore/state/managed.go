@@ -486,8 +486,7 @@ func (r *ManagedResource) Refused() bool {
 
 // Differs reports whether the problem of a resource is only that its options are not those of the manifest.
 func (r *ManagedResource) Differs() bool {
-	return r.Phase == managed.Ready && r.Problem != "" && !api.ReasonAWS.Explains(r.Reason, r.Problem) &&
-		r.State != ManagedLost && r.State != ManagedFull
+	return r.Phase == managed.Ready && r.Reason == api.ReasonDiffers && r.State != ManagedLost && r.State != ManagedFull
 }
 
 // Unmet compares the options that a release names with those that AWS has accepted. The release has been in force
@@ -533,7 +532,10 @@ func (v *View) Managed(a *api.App, release api.ReleaseID, name api.ResourceName)
 	return c.Find(a, name), true
 }
 
-func (c *change) saveCloud(r Cloud) { put(c, &c.clouds, theCloud, &r) }
+func (c *change) saveCloud(r Cloud) {
+	c.older().explainCloud(&r)
+	put(c, &c.clouds, theCloud, &r)
+}
 
 func (c *change) eraseCloud() { drop(c, &c.clouds, theCloud) }
 

@@ -12,25 +12,11 @@ func (v *View) StoppedForMove(a *api.App) bool {
 	return ok && !r.Stopped && slices.ContainsFunc(r.Services, func(s api.ServiceSpec) bool { return s.Scale.Stopped })
 }
 
-// PausedForMove reports whether a move to or from AWS has paused an app's requests, in a rack of the given format.
-func PausedForMove(format uint32, a *api.App) bool {
+// PausedForMove reports whether a move to or from AWS has paused an app's requests.
+func (v *View) PausedForMove(a *api.App) bool {
 	return slices.ContainsFunc(a.Pauses.All(), func(p api.Pause) bool {
-		return p.Reason == api.ReasonMoving || older(format).pausesHaveNoReason() && api.ReasonMoving.Explains("", p.Page)
+		return p.Reason == api.ReasonMoving || v.older().showsMove(p)
 	})
-}
-
-// markMovePauses gives a reason to the pauses of moves that are in progress when pauses get reasons.
-func (c *change) markMovePauses() {
-	for _, known := range slices.Collect(c.Apps()) {
-		i := slices.IndexFunc(known.Pauses.All(), func(p api.Pause) bool { return api.ReasonMoving.Explains("", p.Page) })
-		if i < 0 {
-			continue
-		}
-		a := *known
-		a.Pauses = new(slices.Clone(*a.Pauses))
-		(*a.Pauses)[i].Reason = api.ReasonMoving
-		c.saveApp(a)
-	}
 }
 
 // MovingBuild returns the unfinished build with which one of an app's databases moves; nil for none.

@@ -94,7 +94,7 @@ func agentCannotEncrypt(n *api.Node) bool {
 // Processes cannot have user namespaces.
 func (o older) processesShareUsers() bool { return o < formatUsers }
 
-// Records and stored errors have a message, but no reason.
+// Commands and stored errors have a message, but no reason.
 func (o older) reasonsAreOmitted() bool { return o < FormatOperations }
 
 // Which operations exclude each other is decided by olderRules, and refusals give different advice.
@@ -270,3 +270,6 @@ func (o older) clocksOrderRecords() bool { return o < FormatV07 }
 
 // The errors that Apply stores advise commands by the names that the help no longer lists; see older_advice.go.
 func (o older) adviceHasHiddenNames() bool { return o < FormatV07 }
+
+// The words of a message count as its reason if the record states none; see older_reasons.go.
+func (o older) reasonsAreInMessages() bool { return o < FormatV07 }

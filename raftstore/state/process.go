@@ -180,7 +180,7 @@ func (c *change) observe(p *api.Process, status api.ProcessStatus) {
 	}
 	c.replaceProcess(p, &next)
 	c.noteVolumes(&p.Observed, &next)
-	if status.KilledSince(&p.Observed) && !c.older().killsHaveNoEvent() {
+	if c.older().reportsKill(&p.Observed, &status) && !c.older().killsHaveNoEvent() {
 		c.event("service.oom", p.App, p.Key().String(), string(p.ID)+": "+status.Killed())
 	}
 	switch {

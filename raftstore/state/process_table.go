@@ -147,6 +147,7 @@ func (c *change) saveProcess(p api.Process) {
 		c.replaceProcess(old, &p)
 		return
 	}
+	c.older().explainProcess(&p)
 	c.list(&p, false)
 	c.listDisplaced(&p, false)
 	c.reserve(&p, 1)
@@ -155,6 +156,7 @@ func (c *change) saveProcess(p api.Process) {
 
 // replaceProcess is saveProcess for a caller that has the stored process, old. Nobody may change p afterwards.
 func (c *change) replaceProcess(old, p *api.Process) {
+	c.older().explainProcess(p)
 	c.changes.moved(old, p)
 	c.list(p, waits(old))
 	c.listDisplaced(p, isDisplaced(old))

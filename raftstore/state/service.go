@@ -63,6 +63,7 @@ func (v *View) AgentServices() iter.Seq[*api.Service] { return table.Joined(v.ag
 
 // saveService stores the record of a service.
 func (c *change) saveService(s api.Service) {
+	c.older().explainService(&s)
 	put(c, &c.services, s.Key.String(), &s)
 	set(c, &c.waiting, s.Waiting != "", s.Key.String(), s.Key.String())
 	agent := false

@@ -17,7 +17,7 @@ func (c *change) upgradeFrom(from older) {
 		c.bindTokens()
 	}
 	if ends(older.pausesHaveNoReason) {
-		c.markMovePauses()
+		c.markMovePauses(from)
 	}
 	if ends(older.processesShareUsers) {
 		c.defaultUserNamespaces()

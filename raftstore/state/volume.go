@@ -82,6 +82,7 @@ func SameApp(a, b *api.VolumeRecord) bool { return a.App == b.App }
 
 // saveVolume stores a record.
 func (c *change) saveVolume(r api.VolumeRecord) {
+	c.older().explainVolume(&r)
 	key := volumeKey(&r)
 	put(c, &c.volumes, key, &r)
 	set(c, &c.restoresOpen, r.Restoring(), key, key)
@@ -289,7 +290,7 @@ func (c *change) noteVolumes(before *api.ProcessStatus, p *api.Process) {
 	o := &p.Observed
 	healthy := o.Health == api.HealthHealthy || !o.Healthy.IsZero()
 	progressed := !o.Started.IsZero() && (before.Started.IsZero() || healthy && before.Health != o.Health)
-	missing := o.State == api.StateFailed && o.Started.IsZero() && o.LacksVolume()
+	missing := o.State == api.StateFailed && o.Started.IsZero() && o.NoVolume
 	if !progressed && !missing {
 		return
 	}

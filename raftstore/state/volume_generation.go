@@ -134,7 +134,7 @@ func (cmd GiveUpVolume) apply(c *change) *api.Error {
 	r.Current.Used, r.Current.Missing = nil, time.Time{}
 	c.saveVolume(r)
 	for _, p := range c.listAt(&r) {
-		if !p.Live() && p.Kind == api.KindService && p.Observed.LacksVolume() {
+		if !p.Live() && p.Kind == api.KindService && p.Observed.NoVolume {
 			c.eraseProcess(p) // or it would delay the next copy
 		}
 	}

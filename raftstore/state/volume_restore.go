@@ -190,11 +190,7 @@ func (c *change) discardLoaded(r *api.VolumeRecord, reason string) {
 
 // Interrupted reports whether a restore has failed because the leader changed, so that another may succeed.
 func Interrupted(r *api.Restore) bool {
-	var stated api.Reason
-	if r.Course != nil {
-		stated = r.Course.Reason
-	}
-	return api.ReasonInterrupted.Explains(stated, r.Message)
+	return r.Course != nil && r.Course.Reason == api.ReasonInterrupted
 }
 
 // takeVolumes removes the records of a deleted app, and returns them.

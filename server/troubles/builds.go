@@ -27,8 +27,7 @@ func (s *search) builds(a *api.App) {
 			s.add(t)
 			return
 		}
-		if !b.Status.Ended() || b.Options.Development || b.Options.OnlyImages() ||
-			cancelled(b) {
+		if !b.Status.Ended() || b.Options.Development || b.Options.OnlyImages() || b.Cancelled {
 			continue
 		}
 		if b.Status == api.BuildFailed && s.recent(a, b.Ended) {
@@ -47,9 +46,6 @@ func (s *search) builds(a *api.App) {
 		return
 	}
 }
-
-// cancelled reports whether somebody has stopped a build.
-func cancelled(b *api.Build) bool { return b.Cancelled || api.ReasonCancelled.Explains("", b.Failure) }
 
 // unplaced reports whether a process has waited for a node for too long. p may be nil.
 func (s *search) unplaced(p *api.Process) bool {

@@ -110,10 +110,10 @@ func TestFailedBuild(t *testing.T) {
 		r.do("run 1s")
 		return end.Build
 	}
-	build(state.EndBuild{Failure: "cancelled by ann"})
+	build(state.EndBuild{Failure: "cancelled by ann", Cancelled: true})
 	r.want()
 	id := build(state.EndBuild{Failure: "RUN make: exit code 2\ncc main.c\nmain.c:3: no such type\n"})
-	build(state.EndBuild{Failure: "it was stopped: cancelled by ann"})
+	build(state.EndBuild{Failure: "it was stopped: cancelled by ann", Cancelled: true})
 	r.says(r.want("build/shop/shop failed")[0], "RUN make: exit code 2", "last line: main.c:3: no such type",
 		"slipway builds info "+string(id)+" -a shop")
 	build(state.EndBuild{Release: &api.Release{ID: ids.Release(), App: "shop"}})

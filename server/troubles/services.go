@@ -298,7 +298,7 @@ func reasonOf(v *state.View, k api.ServiceKey, culprit *api.Process) api.Reason 
 	case culprit == nil:
 	case culprit.Observed.OOM:
 		return api.ReasonOutOfMemory
-	case culprit.Observed.LacksVolume():
+	case culprit.Observed.NoVolume:
 		return api.ReasonVolumeMissing
 	case state.Crashed(culprit):
 		return api.ReasonCrashed

@@ -59,7 +59,7 @@ func TestDataThatTheirNodeDoesNotFind(t *testing.T) {
 	r.do("reboot n1", "run 100ms")
 	p := r.copyOf("resource-db", 1)
 	r.apply(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{
-		p.ID: {State: api.StateFailed, Finished: r.Now(), Message: "volume data " + api.VolumeMissing},
+		p.ID: {State: api.StateFailed, Finished: r.Now(), NoVolume: true, Message: "volume data " + api.VolumeMissing},
 	}))
 	r.want("database/shop/db down < volume/shop/db", "volume/shop/db missing")
 	r.next("volume/shop/db", "slipway backups restore db -a shop")
@@ -73,9 +73,11 @@ func TestRolesThatTheServersHaveForgotten(t *testing.T) {
 		return state.DatabaseOf(r.State.View().VolumesOf(api.ServiceKey{App: "shop", Service: "resource-db"})[0])
 	}
 	r.apply(state.AddStandby{Database: database(), Node: "n2", Suffix: "x"})
-	r.apply(state.NoteStandby{Database: database(), Problem: api.ProblemForgotten})
+	r.apply(state.NoteStandby{Database: database(), Problem: api.ProblemForgotten,
+		Reason: api.ReasonRolesForgotten})
 	r.next("standby/shop/db", "slipway nodes", "slipway backups restore db --latest -a shop")
-	r.apply(state.NoteStandby{Database: database(), Standby: 2, Problem: api.ProblemNewest})
+	r.apply(state.NoteStandby{Database: database(), Standby: 2, Problem: api.ProblemNewest,
+		Reason: api.ReasonNewestData})
 	r.says(r.want("standby/shop/db forgotten")[0], "node n2 has the newest data", "clients are connecting to node n1")
 	r.next("standby/shop/db", "slipway backups undo db --generation 2 -a shop")
 }

@@ -110,7 +110,7 @@ func (s CLI) generationRows(v *api.VolumeStatus) (rows [][]string) {
 		add(v.Current, "current")
 	}
 	for _, standby := range v.Standbys {
-		if standby.Problem == api.ProblemNewest {
+		if standby.Has(api.ReasonNewestData) {
 			add(standby.Generation, "has the newest data")
 		} else {
 			add(standby.Generation, "standby, "+string(standby.Status))

@@ -20,7 +20,7 @@ func stranded(v *state.View) map[api.AppName]api.AppName {
 }
 
 func isStranded(v *state.View, a *api.App) bool {
-	return !a.Deleting && a.Operations.Open() == nil && (state.PausedForMove(v.Format(), a) || v.StoppedForMove(a))
+	return !a.Deleting && a.Operations.Open() == nil && (v.PausedForMove(a) || v.StoppedForMove(a))
 }
 
 // restart deploys a stranded app with its old database, and ends the pause when it runs.

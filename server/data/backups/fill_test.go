@@ -131,10 +131,12 @@ func TestARestoreKeepsTheNewestData(t *testing.T) {
 	r.Must(state.AddStandby{Database: state.DatabaseOf(record()), Node: "n2", Suffix: "x"})
 	begun := record()
 	check(begun, "<nil>")
-	r.Must(state.NoteStandby{Database: state.DatabaseOf(begun), Problem: api.ProblemForgotten})
+	r.Must(state.NoteStandby{Database: state.DatabaseOf(begun), Problem: api.ProblemForgotten,
+		Reason: api.ReasonRolesForgotten})
 	check(begun, "slipway status -a shop")
 	check(record(), "<nil>") // whoever began it was told
-	r.Must(state.NoteStandby{Database: state.DatabaseOf(begun), Standby: 2, Problem: api.ProblemNewest})
+	r.Must(state.NoteStandby{Database: state.DatabaseOf(begun), Standby: 2, Problem: api.ProblemNewest,
+		Reason: api.ReasonNewestData})
 	check(record(), "slipway backups undo db --generation 2 -a shop")
 }
 

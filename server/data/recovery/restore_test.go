@@ -124,7 +124,8 @@ func TestALifeWaitsForItsDumps(t *testing.T) {
 		t.Fatal("the app was not deleted")
 	}
 	for note, want := range map[state.StoreBackup]bool{
-		{}: true, {Problem: "no answer"}: true, {Problem: api.NoCopyLeft + ": gone"}: false, {Elsewhere: "https://s3.test/b"}: false,
+		{}: true, {Problem: "no answer"}: true, {Elsewhere: "https://s3.test/b"}: false,
+		{Problem: api.NoCopyLeft + ": gone", Reason: api.ReasonNoCopyLeft}: false,
 	} {
 		note.Name = "shop/resource-db/K1"
 		if m.Must(note); lacksDumps(m.View(), m.View().Recovery().Life) != want {

@@ -146,7 +146,7 @@ func (s *session) mayBegin(v *state.View) bool {
 func lacksDumps(v *state.View, life state.Life) bool {
 	first := len(v.Recovery().Former) == 0
 	return slices.ContainsFunc(v.BackupsToStore(), func(b *api.Backup) bool {
-		givenUp := api.ReasonNoCopyLeft.Explains(b.StoreReason, b.StoreProblem) || first && b.StoreProblem != ""
+		givenUp := b.StoreReason == api.ReasonNoCopyLeft || first && b.StoreProblem != ""
 		return b.Created.Before(life.Began) && b.Elsewhere != life.Bucket && !givenUp
 	})
 }

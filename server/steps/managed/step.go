@@ -349,7 +349,9 @@ func (s *step) ready(r *state.ManagedResource, t Thing) {
 }
 
 // note records what AWS says, if that is new.
-func (s *step) note(r *state.ManagedResource, word, problem string) { s.noteWith(r, word, problem, "") }
+func (s *step) note(r *state.ManagedResource, word, problem string) {
+	s.noteWith(r, word, problem, api.ReasonAWS)
+}
 
 func (s *step) noteWith(r *state.ManagedResource, word, problem string, reason api.Reason) {
 	if r.State != word || r.Problem != problem {

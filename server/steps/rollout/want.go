@@ -200,7 +200,7 @@ func (p *pass) allowedMissing(svc *api.Service, release api.ReleaseID, t tally, 
 // claimsRoom reports whether copies of a release wait for a node, and may take the room of old copies.
 func (p *pass) claimsRoom(svc *api.Service, release api.ReleaseID, t tally) bool {
 	switch {
-	case svc.Waiting == "", api.ReasonTasksGiveWay.Explains(svc.Reason, svc.Waiting):
+	case svc.Waiting == "", svc.Reason == api.ReasonTasksGiveWay:
 		return false
 	case len(p.impaired) > 0 && !p.outagesLast():
 		return false // there may be room again in a moment
