@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net/netip"
 	"path/filepath"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -154,7 +153,6 @@ type Agent struct {
 	pathsChanged chan struct{}                    // capacity 1: other nodes may be out of reach
 	crowded      chan struct{}                    // capacity 1: the disk is nearly full
 	sets         chan api.AssignmentSet
-	faults       chan fault           // newest change of api.AttributeDNSBlocked; capacity 1
 	built        chan newImage        // some new images that processes may need soon
 	announced    chan *pb.Upcoming    // those of them that the leader does not know yet
 	unused       map[string]time.Time // when each image was first seen unused; only keepSpace uses it
@@ -207,7 +205,7 @@ func New(cfg Config) (*Agent, error) {
 		return nil, err
 	}
 	cfg.Node.ID, cfg.Node.ProofHash = id, machine.ProofHash(proof)
-	attributes := map[string]string{api.AttributeFormat: strconv.Itoa(api.NewestAgentFormat())}
+	attributes := map[string]string{api.AttributeLevel: api.CurrentLevel.String()}
 	maps.Copy(attributes, cfg.Node.Attributes)
 	cfg.Node.Attributes = attributes
 	if cfg.DiskTotal > 0 {
@@ -234,8 +232,8 @@ func New(cfg Config) (*Agent, error) {
 		announced:   make(chan *pb.Upcoming, 8),
 		supervisors: map[api.ProcessID]*supervisor{}, assigned: map[api.ProcessID]api.Assignment{},
 		states: map[api.ProcessID]api.ProcessStatus{}, metrics: newMetrics(),
-		crowded: make(chan struct{}, 1), faults: make(chan fault, 1),
-		detach: make(chan struct{}, 1), detached: make(chan struct{}), pathsChanged: make(chan struct{}, 1),
+		crowded: make(chan struct{}, 1),
+		detach:  make(chan struct{}, 1), detached: make(chan struct{}), pathsChanged: make(chan struct{}, 1),
 	}
 	a.strays = &strayKeeper{store: strays.Store(filepath.Join(cfg.Dir, "strays")), dirs: cfg.Disks.LayerDirs, log: cfg.Log}
 	a.files = files.New(files.Config{Dir: filepath.Join(cfg.Dir, "volumes"), Freezer: cfg.Runtime, Users: a.usersOf,

@@ -72,8 +72,8 @@ func (a *Agent) giveCertificates(ctx context.Context, t api.RouteTable) (again t
 			if err := a.giveCertificate(ctx, c.ID); err != nil {
 				// If the time is up, or the router or the server is away, the others would fail too.
 				stop = ctx.Err() != nil || api.CodeOf(err) == api.CodeUnavailable
-				// The server may have the previous version, or the certificate was removed and a newer table follows.
-				if code := status.Code(err); code != codes.Unimplemented && code != codes.NotFound {
+				// NotFound means that the certificate was removed, and a newer table follows.
+				if status.Code(err) != codes.NotFound {
 					a.log.Warn("certificate not given to the router", "certificate", c.ID, "err", err)
 				}
 				continue

@@ -98,17 +98,9 @@ func (a *Agent) setCondition(part api.NodePart, now *api.NodeCondition) {
 	if !known || !same {
 		keepNewest(a.moved, struct{}{})
 	}
-	if same {
-		return
-	}
-	blocked := fault{attribute: api.AttributeDNSBlocked}
-	if now != nil {
-		blocked.value = "true"
+	if !same && now != nil {
 		// The log may be on the disk that is frozen.
 		go a.log.Error("this node has a fault", "part", part, "cause", now.Message, "see", "slipway status")
-	}
-	if part == api.NodeDNS {
-		keepNewest(a.faults, blocked)
 	}
 }
 

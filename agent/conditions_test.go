@@ -24,7 +24,7 @@ import (
 // probedAgent returns an agent that has only what probes need.
 func probedAgent(engine runtime.Runtime, write func() error) *Agent {
 	return &Agent{cfg: Config{Runtime: engine, Disks: Disks{Write: write}}, now: time.Now,
-		faults: make(chan fault, 1), moved: make(chan struct{}, 1), log: slog.New(slog.DiscardHandler)}
+		moved: make(chan struct{}, 1), log: slog.New(slog.DiscardHandler)}
 }
 
 func watchVitalParts(t *testing.T, a *Agent) {
@@ -60,11 +60,16 @@ func TestALastingFaultIsReportedOnce(t *testing.T) {
 	} {
 		virtual.Test(t, func(t *testing.T) {
 			a := probedAgent(nil, nil)
-			a.faults = make(chan fault, len(results))
+			var got []string // "true" when a fault is reported, and "" when it is over
+			faulty := false
 			ctx, stop := context.WithCancel(t.Context())
 			defer stop()
 			left := strings.NewReader(results)
 			test := func(context.Context) (*api.NodeCondition, error) {
+				if all := a.conditions.list(); all != nil && len(*all) > 0 != faulty {
+					faulty = !faulty
+					got = append(got, map[bool]string{true: "true"}[faulty])
+				}
 				next, err := left.ReadByte()
 				if err != nil {
 					stop()
@@ -72,10 +77,6 @@ func TestALastingFaultIsReportedOnce(t *testing.T) {
 				return blockage(next == '.', next >= 'a', api.NodeCondition{Message: string(next)})
 			}
 			a.watchPart(ctx, probe{part: api.NodeDNS, test: test, every: time.Second, confirm: 2 * probeSoon})
-			var got []string
-			for len(a.faults) > 0 {
-				got = append(got, (<-a.faults).value)
-			}
 			if fmt.Sprintf("%q", got) != want {
 				t.Errorf("%s: reported %q, want %s", results, got, want)
 			}
@@ -194,7 +195,7 @@ func TestAFrozenDiskIsFirstAvoided(t *testing.T) {
 		watchVitalParts(t, a)
 		wantConditions(t, a, 20*time.Second, "disk stalled avoid")
 		if a.writes.stalledSince().IsZero() {
-			t.Error("older servers do not learn of the stall")
+			t.Error("the report of the disk does not show the stall")
 		}
 		wantConditions(t, a, 30*time.Second, "disk stalled unusable")
 		close(thaw)

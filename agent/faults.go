@@ -3,7 +3,6 @@ package agent
 import (
 	"context"
 	"errors"
-	"maps"
 	"net/netip"
 	"time"
 
@@ -56,7 +55,8 @@ func (a *Agent) testEngine(ctx context.Context) (*api.NodeCondition, error) {
 func (n *Node) testDNS(context.Context) (*api.NodeCondition, error) {
 	tested, blocked := n.firewall.TestDNS(netip.AddrPortFrom(n.network.Gateway(), 53), n.domain)
 	n.repairIf(blocked)
-	return blockage(tested, blocked, condition.DNSBlocked())
+	return blockage(tested, blocked, api.NodeCondition{Reason: condition.Blocked, Effect: api.NodeEffectAvoid,
+		Message: "its DNS server answers the node, but not its processes"})
 }
 
 func (n *Node) testForwarding(context.Context) (*api.NodeCondition, error) {
@@ -100,17 +100,4 @@ func (n *Node) testRouter(ctx context.Context) (*api.NodeCondition, error) {
 		c.Message = n.routerFailure()
 	}
 	return c, nil
-}
-
-// fault is a node attribute that reports a problem to older servers too. An empty value means that it is over.
-type fault struct{ attribute, value string }
-
-// noteFault changes the attributes with which the node registers.
-func (a *Agent) noteFault(f fault) {
-	attributes := maps.Clone(a.cfg.Node.Attributes)
-	delete(attributes, f.attribute)
-	if f.value != "" {
-		attributes[f.attribute] = f.value
-	}
-	a.cfg.Node.Attributes = attributes
 }

@@ -72,7 +72,6 @@ func (a *Agent) renewLeases(ctx context.Context) (exclusive bool) {
 	if len(ids) == 0 {
 		return false
 	}
-	// Older servers refuse the call, but they assign nothing as exclusive.
 	if err := a.leases.Book.Renew(ctx, pb.NewAgentsClient(a.cfg.Server), ids); err != nil && exclusive {
 		a.log.Warn("leases not renewed", "err", err)
 	}

@@ -20,7 +20,7 @@ func TestWithoutALeaderTheSlotDecidesTheTurn(t *testing.T) {
 		after      time.Duration
 	}{
 		"first slot": {1, true, aloneAfter}, "third slot": {3, true, 2*turnLength + aloneAfter},
-		"assigned by an older server": {3, false, aloneAfter},
+		"a service that takes no turns": {3, false, aloneAfter},
 	} {
 		l := &stubEngine{of: web()}
 		l.of.Slot, l.of.TakesTurns = c.slot, c.takesTurns

@@ -280,7 +280,7 @@ func (o *Options) describeMachine(ctx context.Context) (machine api.Node, err er
 	machine.ID, machine.Addr, machine.Version = o.ID, o.Addr, o.Version
 	maps.Copy(machine.Attributes, o.Attributes)
 	machine.Attributes[api.AttributePrivileged] = strconv.FormatBool(o.Privileged)
-	machine.Attributes[api.AttributeFormat] = strconv.Itoa(api.NewestAgentFormat())
+	machine.Attributes[api.AttributeLevel] = api.CurrentLevel.String()
 	machine.Attributes[api.AttributeUserNamespaces] = strconv.FormatBool(o.UserNamespaces)
 	machine.Attributes[api.AttributeAppArmor] = strconv.FormatBool(o.Build.AppArmor != "")
 	if o.Name != "" {

@@ -44,7 +44,7 @@ type store struct {
 type record struct {
 	Assignment api.Assignment `json:"assignment"`
 	Local      Local          `json:"local"`
-	// Sealed has the secrets of a copy that may be restarted in place. Older agents ignore it, and drop it.
+	// Sealed has the secrets of a copy that may be restarted in place.
 	Sealed []byte `json:"sealed,omitempty"`
 }
 

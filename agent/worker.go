@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	"slipway/api"
 	"slipway/api/pb"
@@ -85,8 +86,9 @@ func redialLimit(nodes int, err error) time.Duration {
 func (w *worker) register(ctx context.Context, agents pb.AgentsClient, node api.Node) (*pb.RegisterReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, registerMax)
 	defer cancel()
+	var header metadata.MD
 	reply, err := agents.Register(ctx,
-		&pb.RegisterRequest{Node: pb.Marshal(node), Protocol: pb.Protocol, Revived: w.agent.revivedCopies(cancel)})
+		&pb.RegisterRequest{Node: pb.Marshal(node), Revived: w.agent.revivedCopies(cancel)}, grpc.Header(&header))
 	if pb.IsRemoved(err) {
 		w.leave()
 	}
@@ -96,7 +98,7 @@ func (w *worker) register(ctx context.Context, agents pb.AgentsClient, node api.
 	if err != nil {
 		return nil, pb.FromError(err)
 	}
-	if err := pb.CheckProtocol("the server", reply.Protocol); err != nil {
+	if err := checkServer(ctx, agents, header); err != nil {
 		return nil, err
 	}
 	if w.cluster == "" || w.cluster != reply.ClusterId { // later sessions must not depend on the disk
@@ -194,9 +196,6 @@ func (w *worker) send(ctx context.Context, stream pb.Agents_AttachClient, every 
 			}
 		case w.agent.cfg.Node.Ending = <-w.agent.cfg.Ending:
 			return nil // the next session registers it
-		case f := <-w.agent.faults:
-			w.agent.noteFault(f)
-			return nil // as above
 		case loads := <-w.agent.meter.loads:
 			beat := w.agent.heartbeat()
 			beat.Loads = &loads

@@ -96,7 +96,7 @@ func (c Constraint) String() string {
 // Suits reports whether the node's pool and attributes satisfy the service. It does not check capacity or whether the
 // node accepts processes now.
 func (s *ServiceSpec) Suits(n *Node) bool {
-	if n.Pool != s.PoolName() || !n.Understands(s) {
+	if n.Pool != s.PoolName() {
 		return false
 	}
 	for _, c := range s.Constraints {

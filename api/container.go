@@ -20,9 +20,6 @@ type File struct {
 	Executable bool `json:"executable,omitzero" since:"12"`
 }
 
-// isNew reports whether a file has what agents before format 12 do not know.
-func (f File) isNew() bool { return f.Image != "" || f.Writable || f.Executable }
-
 // Mount is a directory in a container that the rack does not keep: an empty one that is deleted with the process, or
 // one of an NFS server.
 type Mount struct {

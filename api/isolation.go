@@ -1,27 +1,12 @@
 package api
 
-import (
-	"strconv"
-	"time"
-)
+import "time"
 
-const (
-	// AttributeNoIsolation is the attribute that says why a node cannot keep apps apart. Other nodes do not have it.
-	AttributeNoIsolation = "network.no-isolation"
-	// AttributeDNSBlocked is "true" while a firewall of a node keeps its processes from its DNS.
-	AttributeDNSBlocked = "network.dns-blocked"
-)
-
-// isolationFormat is the first AttributeFormat of agents that keep apps apart.
-const isolationFormat = 12
+// AttributeNoIsolation is the attribute that says why a node cannot keep apps apart. Other nodes do not have it.
+const AttributeNoIsolation = "network.no-isolation"
 
 // NoIsolation returns why a node cannot keep apps apart; "" if it can.
-func (n *Node) NoIsolation() string {
-	if format, err := strconv.Atoi(n.Attributes[AttributeFormat]); err != nil || format < isolationFormat {
-		return "its agent is too old"
-	}
-	return n.Attributes[AttributeNoIsolation]
-}
+func (n *Node) NoIsolation() string { return n.Attributes[AttributeNoIsolation] }
 
 // Network says which apps may call each other, and which have done so.
 type Network struct {

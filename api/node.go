@@ -145,7 +145,8 @@ func (n *Node) Available() Amount { return n.Capacity.Sub(n.Reserved) }
 
 // Eligible reports whether new processes may be placed on the node.
 func (n *Node) Eligible() bool {
-	return n.Status == NodeReady && !n.Cordoned && !n.Draining && n.Conditions.With(NodeEffectUnusable) == nil
+	return n.Status == NodeReady && !n.Cordoned && !n.Draining && n.Conditions.With(NodeEffectUnusable) == nil &&
+		!n.Outdated()
 }
 
 // Alike reports whether two records of a node are the same for constraints.

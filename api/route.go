@@ -53,8 +53,7 @@ type Route struct {
 	Main bool `json:"main,omitzero" since:"12"`
 	// Verifier is set if forward auth names a service of the rack.
 	Verifier *Verifier `json:"verifier,omitzero" since:"12"`
-	// Barrier marks a route that is only for routers which do not know this field. It comes first and has no targets. So
-	// they answer with 503 for its hosts, which they would serve without their paths or their forward auth.
+	// Barrier marks a route that routers must ignore. Only a leader of 0.6.0 sends one.
 	Barrier bool `json:"barrier,omitzero" since:"12"`
 	// Redirects are host names that the router itself answers for, by naming another one.
 	Redirects []Redirect `json:"redirects,omitempty" since:"6"`

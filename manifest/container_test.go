@@ -15,7 +15,7 @@ import (
 func TestContainerKeysNeedNewNodes(t *testing.T) {
 	t.Parallel()
 	old, current := &api.Node{Pool: api.DefaultPool}, &api.Node{Pool: api.DefaultPool}
-	current.Attributes = map[string]string{api.AttributeFormat: fmt.Sprint(api.NewestAgentFormat())}
+	current.Attributes = map[string]string{api.AttributeLevel: api.CurrentLevel.String()}
 	for _, key := range []string{
 		"entrypoint: []", "workdir: /a", "user: a", "tty: true", "ulimits: {core: 0}", "sysctls: {kernel.sem: 1}",
 		"termination: {signal: INT}", "health: {command: a}", "health: {image: true}", "health: {retries: 9}",

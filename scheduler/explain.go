@@ -31,7 +31,7 @@ const (
 	volumeElsewhere                         // "its volume is on node n3"
 	wrongPlatform                           // "its image is for linux/arm64, and 3 nodes are not"
 	propertyFull                            // "3 nodes have all copies they may have per node.label.zone"
-	oldAgent                                // "the agent of 3 nodes is too old for its manifest"
+	oldAgent                                // "the agent of 3 nodes is too old for this rack"
 	lastChoice                              // "3 nodes are unhealthy (router late)"
 )
 
@@ -262,7 +262,7 @@ func (r *reasons) phrase(why refusal, n int) string {
 	case wrongPlatform:
 		return fmt.Sprintf("its image is for %s, and %s %s not", why.what, nodes, verb)
 	case oldAgent:
-		return fmt.Sprintf("the agent of %s is too old for its manifest (see: slipway rack upgrade)", nodes)
+		return fmt.Sprintf("the agent of %s is too old for this rack (see: slipway rack upgrade)", nodes)
 	case failedConstraint:
 		return fmt.Sprintf("%s does not hold on %s", why.what, nodes)
 	case addressesTaken:

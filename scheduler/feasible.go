@@ -38,7 +38,7 @@ func (sh *shape) evaluate(n *api.Node) classResult {
 		k.why = sh.cause(refusal{wrongPlatform, strings.ReplaceAll(sh.spec.Platforms, ",", " or ")})
 		return k
 	}
-	if !n.Understands(sh.spec) {
+	if n.Outdated() {
 		k.why = sh.cause(refusal{kind: oldAgent})
 		return k
 	}

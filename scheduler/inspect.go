@@ -316,7 +316,7 @@ func (r refusal) text(ask api.Amount) string {
 	case wrongPlatform:
 		return "its image is for " + r.what + ", and the node is not"
 	case oldAgent:
-		return "the agent of the node is too old for its manifest"
+		return "the agent of the node is too old for this rack"
 	case failedConstraint:
 		return r.what + " does not hold"
 	case notEnough:

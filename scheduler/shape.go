@@ -126,7 +126,7 @@ func shapeKey(b []byte, spec *api.ServiceSpec, ask api.Amount, strategy api.Stra
 			text(c.Attribute, c.Operator, c.Value)
 		}
 	}
-	number(int(ask.CPU), int(ask.Memory), int(ask.Disk), spec.Needs())
+	number(int(ask.CPU), int(ask.Memory), int(ask.Disk))
 	text(string(spec.PoolName()), string(strategy), spec.Platforms)
 	constraints(spec.Constraints)
 	number(len(spec.Affinities))

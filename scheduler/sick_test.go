@@ -56,9 +56,9 @@ func TestSickNodesAreTheLastChoice(t *testing.T) {
 	}
 }
 
-func TestFaultsOfOlderAgentsAreAvoided(t *testing.T) {
+func TestAStalledDiskIsAvoided(t *testing.T) {
 	r, _ := sickRack(2, "", "", "")
-	r.All[0].Attributes[api.AttributeDNSBlocked] = "true"
+	r.All[0].Disk = &api.Disk{Stalled: r.Now}
 	r.All[1].Disk = &api.Disk{Stalled: r.Now}
 	if plan, _ := r.schedule(); chosenNodes(plan) != "cc" {
 		t.Errorf("copies on %s", chosenNodes(plan))

@@ -239,7 +239,7 @@ func TestServersThatDoNotReadTheRackAreNotLetIn(t *testing.T) {
 	}
 	format := m.store.View().Format()
 	for version, formats := range map[string]api.Formats{
-		"v0.9": {Oldest: 1, Newest: format - 1}, "v7.0": {Oldest: format + 1, Newest: format + 4},
+		"v0.5.0": {Oldest: 1, Newest: 14}, "v0.9": {Oldest: 1, Newest: format - 1}, "v7.0": {Oldest: format + 1, Newest: format + 4},
 	} {
 		_, request, err := machine.NewRequest()
 		if err != nil {
@@ -252,6 +252,9 @@ func TestServersThatDoNotReadTheRackAreNotLetIn(t *testing.T) {
 		_, err = pb.NewMachinesClient(dialAs(t, m, nil).grpc).Join(t.Context(),
 			&pb.JoinRequest{Role: machine.RoleServer, Id: "other", Token: secret, Request: request, Server: about})
 		want := fmt.Sprintf("the rack has format %d, and slipway %s of the new server reads formats %s; install version v1 there", format, version, formats)
+		if version == "v0.5.0" {
+			want = "the new server runs slipway v0.5.0, and this rack needs 0.6.0 or newer; install version v1 there"
+		}
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", version, err, want)
 		}

@@ -130,6 +130,10 @@ func (s *Server) admitServer(ctx context.Context, r *pb.JoinRequest, reply *pb.J
 		return api.Errorf(api.CodeInvalid, "the server does not say where it is reached")
 	}
 	about.ID = r.Id
+	if api.Level(about.Formats.Upto()).TooOld() {
+		return api.Errorf(api.CodeConflict, "the new server runs slipway %s, and this rack needs %s or newer; "+
+			"install version %s there", about.Version, api.OldestVersion, s.cfg.Version)
+	}
 	if format := s.store.View().Format(); !about.Formats.Reads(format) {
 		return api.Errorf(api.CodeConflict,
 			"the rack has format %d, and slipway %s of the new server reads formats %s; install version %s there", format,

@@ -126,8 +126,9 @@ func doors(t *testing.T) []door {
 	sha := "sha256:" + strings.Repeat("0", 64)
 	return []door{
 		{"dispatch", machine.RoleAgent, func(ctx context.Context, _ *member, d *dialer, id string, _ *tls.Certificate) error {
-			_, err := pb.NewAgentsClient(d.grpc).Register(ctx, &pb.RegisterRequest{Protocol: pb.Protocol, Node: pb.Marshal(api.Node{
+			_, err := pb.NewAgentsClient(d.grpc).Register(ctx, &pb.RegisterRequest{Node: pb.Marshal(api.Node{
 				ID: api.NodeID(id), Name: id, Capacity: api.Amount{CPU: 1, Memory: 1},
+				Attributes: map[string]string{api.AttributeLevel: api.CurrentLevel.String()},
 			})})
 			return err
 		}},

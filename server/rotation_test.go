@@ -106,7 +106,8 @@ func (n *plainNode) session(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	agents := pb.NewAgentsClient(n.conn)
-	node := api.Node{ID: api.NodeID(n.id.Name().ID), Name: n.id.Name().ID, Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}
+	node := api.Node{ID: api.NodeID(n.id.Name().ID), Name: n.id.Name().ID, Capacity: api.Amount{CPU: 1000, Memory: api.GiB},
+		Attributes: map[string]string{api.AttributeLevel: api.CurrentLevel.String()}}
 	if _, err := agents.Register(ctx, &pb.RegisterRequest{Node: pb.Marshal(node)}); err != nil {
 		return err
 	}

@@ -420,7 +420,7 @@ func (s *Server) serveGRPC() {
 	options := append(s.guard.ServerOptions(s.forward),
 		grpc.ChainUnaryInterceptor(s.unaryAtFloor, s.confirmReads), grpc.ChainStreamInterceptor(s.streamAtFloor),
 		grpc.Creds(forward.NewHandshakes(credentials.NewTLS(s.identity.Server()))), grpc.NumStreamWorkers(callWorkers))
-	s.grpc = grpc.NewServer(slices.Concat(recoverCalls(s.panics), options, connOptions)...)
+	s.grpc = grpc.NewServer(slices.Concat(recoverCalls(s.panics), checkLevels(s.cfg.Version), options, connOptions)...)
 	calls.Register(s.grpc, s.control.Handlers())
 	pb.RegisterAgentsServer(s.grpc, s.dispatch)
 	pb.RegisterMachinesServer(s.grpc, machines{server: s})

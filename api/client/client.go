@@ -58,7 +58,12 @@ type Client struct {
 }
 
 // New returns a client for a connection that the caller owns and closes. The connection identifies the caller.
-func New(conn grpc.ClientConnInterface) *Client { return &Client{rpc: pb.NewControlClient(conn)} }
+// Unlike Dial, it does not check whether the rack is too old, because servers use it to call themselves.
+func New(conn grpc.ClientConnInterface) *Client {
+	own := &levelConn{conn: conn}
+	own.accepted.Store(true)
+	return &Client{rpc: pb.NewControlClient(own)}
+}
 
 // Dial returns a client. It does not wait for a connection: the first call does.
 func Dial(_ context.Context, c Context) (*Client, error) {
@@ -90,7 +95,7 @@ func Dial(_ context.Context, c Context) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Client{conns: conns, trust: trust, rpc: pb.NewControlClient(conns)}, nil
+	return &Client{conns: conns, trust: trust, rpc: pb.NewControlClient(&levelConn{conn: conns})}, nil
 }
 
 // CA returns the PEM of the rack's CAs, as the servers last sent them. Callers should store it: it differs

@@ -7,7 +7,6 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -189,7 +188,7 @@ func (r *testRack) seed(ctx context.Context, t testing.TB) {
 		state.RegisterNode{Node: api.Node{
 			ID: "n1", Name: "node1", Addr: "127.0.0.1", BootID: "1", Version: "test", Router: true,
 			Capacity:   api.Amount{CPU: 4000, Memory: 8 * api.GiB, Disk: 100 * api.GiB},
-			Attributes: map[string]string{api.AttributeFormat: strconv.Itoa(api.NewestAgentFormat())},
+			Attributes: map[string]string{api.AttributeLevel: api.CurrentLevel.String()},
 		}},
 	}
 	for name, token := range map[string]state.Token{

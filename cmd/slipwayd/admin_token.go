@@ -96,10 +96,6 @@ func createAdminToken(ctx context.Context, dir string, r *pb.AdminTokenRequest) 
 	switch status.Code(err) {
 	case codes.OK:
 		return addr, reply, nil
-	case codes.Unimplemented:
-		return "", nil, api.Errorf(api.CodeConflict,
-			"a server of the rack runs an older version, which cannot do this; install version %s on all servers, and try again",
-			version)
 	case codes.Aborted:
 		return "", nil, api.Errorf(api.CodeNotLeader, "the rack is electing a leader; try again in a few seconds")
 	}

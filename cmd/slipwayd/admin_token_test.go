@@ -2,15 +2,11 @@ package main
 
 import (
 	"bytes"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
-
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials"
 
 	"slipway/api"
 	"slipway/api/client"
@@ -57,9 +53,6 @@ func TestAdminToken(t *testing.T) {
 
 	stop()
 	refused("does not run", "--dir", dir)
-	stopOld := serveNothing(t, dir, s.GRPCAddr())
-	refused("runs an older version", "--dir", dir)
-	stopOld()
 	if err := os.Remove(filepath.Join(dir, "machine/rack.json")); err != nil {
 		t.Fatal(err)
 	}
@@ -100,26 +93,4 @@ func joinNode(t *testing.T, s *server.Server, rack string) string {
 		t.Fatal(err)
 	}
 	return dir
-}
-
-// serveNothing answers in place of a server, like a version that does not know the call.
-func serveNothing(t *testing.T, dir, addr string) (stop func()) {
-	t.Helper()
-	id, err := machine.Open(filepath.Join(dir, "machine"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	l, err := net.Listen("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	old := grpc.NewServer(grpc.Creds(credentials.NewTLS(id.Server())))
-	ended := make(chan error, 1)
-	go func() { ended <- old.Serve(l) }()
-	return func() {
-		old.Stop()
-		if err := <-ended; err != nil {
-			t.Error(err)
-		}
-	}
 }

@@ -3,7 +3,6 @@ package fleet
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -68,7 +67,7 @@ func (a *agent) node() api.Node {
 	return api.Node{
 		ID: a.id, Name: string(a.id), Addr: "127.0.0.1", BootID: "one", Version: "fleet", Capacity: a.fleet.cfg.Capacity,
 		Attributes: map[string]string{"arch": "amd64", "kernel": "6.1.0", "os": "linux",
-			api.AttributeFormat: strconv.Itoa(api.NewestAgentFormat())},
+			api.AttributeLevel: api.CurrentLevel.String()},
 	}
 }
 

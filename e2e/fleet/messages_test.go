@@ -106,7 +106,7 @@ func newMessenger() *messenger {
 
 // Register implements pb.AgentsServer.
 func (m *messenger) Register(ctx context.Context, _ *pb.RegisterRequest) (*pb.RegisterReply, error) {
-	return &pb.RegisterReply{HeartbeatMs: 1000, Protocol: pb.Protocol}, ctx.Err()
+	return &pb.RegisterReply{HeartbeatMs: 1000}, ctx.Err()
 }
 
 // Attach implements pb.AgentsServer.

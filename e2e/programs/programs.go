@@ -87,8 +87,8 @@ func Box(t testing.TB) string {
 	return filepath.Join(dir, "slipbox")
 }
 
-// Next returns a directory with the next version of the programs that run on machines: one format and one protocol
-// further (raftstore/state/format_next.go). It is named like the version.
+// Next returns a directory with the next version of the programs that run on machines: one format further
+// (raftstore/state/format_next.go). It is named like the version.
 func Next(t testing.TB) (dir string) {
 	t.Helper()
 	dir = filepath.Join(Need(t), "next")

@@ -269,7 +269,7 @@ func forgetPrograms(doc any) {
 		delete(doc, "version")
 		delete(doc, "disk") // what was free when the node started
 		delete(doc, "formats")
-		delete(doc, api.AttributeFormat)
+		delete(doc, api.AttributeLevel)
 		delete(doc, "changed")      // a new agent may report more attributes
 		delete(doc, "routes_acked") // raising the format of 0.1.0 gives routers a new table
 		for _, v := range doc {

@@ -1,5 +1,5 @@
 // Package condition has what agents, servers and clients agree on about node conditions: their reasons, their short
-// descriptions, and how to derive them from the fields that older versions report.
+// descriptions, and how to derive them from the other fields of a node.
 package condition
 
 import (
@@ -30,6 +30,7 @@ const (
 	Late       api.Reason = "late"        // router: it does not take new route tables
 	Broken     api.Reason = "broken"      // network: the node and others do not reach each other
 	Flapping   api.Reason = "flapping"    // agent: it falls silent again and again
+	Outdated   api.Reason = "outdated"    // agent: the servers refuse it, because it is too old
 	Restricted api.Reason = "restricted"  // containers: they may not send signals, or write to volumes
 	Offline    api.Reason = "offline"     // containers: they do not reach what their node reaches
 )
@@ -42,7 +43,7 @@ func Label(c *api.NodeCondition) string {
 	return string(c.Part) + " " + string(c.Reason)
 }
 
-// Of returns all conditions of a node, the most severe first. It also works in a rack whose format stores none.
+// Of returns all conditions of a node, the most severe first.
 func Of(n *api.Node) api.NodeConditions {
 	all := Complete(n, n.Conditions)
 	if n.Problem != "" {
@@ -50,6 +51,10 @@ func Of(n *api.Node) api.NodeConditions {
 		all = slices.Insert(all, 0, failed)
 	}
 	slices.SortStableFunc(all, func(a, b api.NodeCondition) int { return cmp.Compare(severity(b), severity(a)) })
+	if n.Outdated() { // it comes first, because such an agent cannot report that its other faults are over
+		old := api.NodeCondition{Part: api.NodeAgent, Reason: Outdated, Message: n.WhyOutdated(), Effect: api.NodeEffectAvoid}
+		all = slices.Insert(all, 0, old)
+	}
 	return all
 }
 
@@ -70,7 +75,7 @@ func Find(all api.NodeConditions, part api.NodePart, reason api.Reason) *api.Nod
 	return nil
 }
 
-// Complete returns a copy of a list, with the conditions added that agents of every version report in other fields.
+// Complete returns a copy of a list, with the conditions added that follow from the report about its disk.
 func Complete(n *api.Node, list api.NodeConditions) api.NodeConditions {
 	list = slices.Clone(list)
 	add := func(c api.NodeCondition) {
@@ -91,14 +96,5 @@ func Complete(n *api.Node, list api.NodeConditions) api.NodeConditions {
 		add(api.NodeCondition{Part: api.NodeDisk, Reason: reason, Since: n.Disk.Since,
 			Message: n.Disk.Path + " is " + string(n.Disk.Level)})
 	}
-	if n.Attributes[api.AttributeDNSBlocked] != "" {
-		add(DNSBlocked())
-	}
 	return list
-}
-
-// DNSBlocked returns the condition that corresponds to api.AttributeDNSBlocked.
-func DNSBlocked() api.NodeCondition {
-	return api.NodeCondition{Part: api.NodeDNS, Reason: Blocked, Effect: api.NodeEffectAvoid,
-		Message: "its DNS server answers the node, but not its processes"}
 }

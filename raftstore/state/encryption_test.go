@@ -34,7 +34,7 @@ func TestEncryptionWaitsForEachNode(t *testing.T) {
 	register := func(id api.NodeID) RegisterNode {
 		n := api.Node{ID: id, Name: string(id), Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}
 		if id != "old" {
-			n.Attributes = map[string]string{api.AttributeFormat: "12"}
+			n.Attributes = map[string]string{api.AttributeLevel: "12"}
 		}
 		return RegisterNode{Node: n}
 	}

@@ -81,7 +81,7 @@ func (c *change) checkIsolation(closes bool) *api.Error {
 	}
 	var nodes []string
 	for n := range c.Nodes() {
-		if why := n.NoIsolation(); why != "" && n.Capacity.CPU > 0 { // one that never started runs nothing
+		if why := noIsolation(n); why != "" && n.Capacity.CPU > 0 { // one that never started runs nothing
 			nodes = append(nodes, fmt.Sprintf("%s (%s)", n.Name, why))
 		}
 	}
@@ -99,7 +99,7 @@ func (c *change) checkIsolation(closes bool) *api.Error {
 
 // checkIsolates refuses a node that would let every call through while something is closed.
 func (c *change) checkIsolates(n *api.Node) *api.Error {
-	why := n.NoIsolation()
+	why := noIsolation(n)
 	if why == "" {
 		return nil
 	}

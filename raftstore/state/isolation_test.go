@@ -37,13 +37,13 @@ func TestNothingIsClosedBesideANodeThatCannotEnforceIt(t *testing.T) {
 		apply("", node("one"))
 		apply("one (its agent is too old)", closes)
 		apply("", CloseNetwork{App: "shop"}) // to open is always possible
-		apply("", node("one", api.AttributeFormat, "12", api.AttributeNoIsolation, "no br_netfilter"))
+		apply("", node("one", api.AttributeLevel, "12", api.AttributeNoIsolation, "no br_netfilter"))
 		apply("one (no br_netfilter)", closes)
-		apply("", node("one", api.AttributeFormat, "12"))
+		apply("", node("one", api.AttributeLevel, "12"))
 		apply("", closes)
 		apply("", ConfigureRack{Rack: Rack{Name: "test"}}) // opens nothing
 		apply("node one cannot keep apps apart", node("one"))
 		apply("node two cannot keep apps apart", node("two"))
-		apply("", node("two", api.AttributeFormat, "12"))
+		apply("", node("two", api.AttributeLevel, "12"))
 	}
 }

@@ -1,10 +1,6 @@
 package state
 
-import (
-	"strconv"
-
-	"slipway/api"
-)
+import "slipway/api"
 
 // A log must replay under the rules that it was written under, or a server that restarts would reach a different state
 // than the others. This file lists every rule that depends on the format, and no other file of this package compares
@@ -84,10 +80,7 @@ func (o older) nodesHaveNoProof() bool { return o < formatProofs }
 
 // agentCannotEncrypt reports whether a node was registered by an agent that is too old for WireGuard. The oldest agents
 // report no format at all.
-func agentCannotEncrypt(n *api.Node) bool {
-	format, _ := strconv.Atoi(n.Attributes[api.AttributeFormat])
-	return format < FormatEncryption
-}
+func agentCannotEncrypt(n *api.Node) bool { return agentLevel(n) < FormatEncryption }
 
 // Before format 13.
 

@@ -179,7 +179,7 @@ func (v *View) HeldDeployment(d *api.Deployment) *api.Blocker {
 // stopped its processes for a shutdown.
 func (v *View) Returns(home api.ServiceKey, node api.NodeID, kind api.Kind) bool {
 	n, ok := v.Node(node)
-	if !ok || n.Eligible() || n.Stopping || n.Conditions.With(api.NodeEffectUnusable) != nil ||
+	if !ok || eligible(n) || n.Stopping || n.Conditions.With(api.NodeEffectUnusable) != nil ||
 		kind == api.KindTask || kind == api.KindStandby {
 		return false
 	}

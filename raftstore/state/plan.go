@@ -202,7 +202,7 @@ func (c *change) takes(node api.NodeID, p *api.Process, grant *api.Grant, return
 	}
 	used := c.Used(node)
 	switch collision := used.Collides(grant); {
-	case !n.Eligible() && (!returns || n.Status != api.NodeReady):
+	case !eligible(n) && (!returns || n.Status != api.NodeReady):
 		return nil, fmt.Sprintf("node %q takes no new processes", node)
 	case c.planned > 0 && n.Changed > c.planned:
 		return nil, fmt.Sprintf("node %q has another pool, labels or attributes since", node)

@@ -87,7 +87,7 @@ func (v *View) hasRival(p *api.Process, counts func(*api.Node) bool) bool {
 		return false
 	}
 	for n := range v.Nodes() {
-		if n.ID != p.Node && spec.Suits(n) && n.Runs(spec.Platforms) && counts(n) {
+		if n.ID != p.Node && suits(spec, n) && n.Runs(spec.Platforms) && counts(n) {
 			return true
 		}
 	}

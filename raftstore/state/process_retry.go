@@ -53,7 +53,7 @@ func (v *View) repeatable(p *api.Process) bool {
 
 func (v *View) hasEligibleBesides(node api.NodeID) bool {
 	for n := range v.Nodes() {
-		if n.ID != node && n.Eligible() {
+		if n.ID != node && eligible(n) {
 			return true
 		}
 	}

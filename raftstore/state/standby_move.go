@@ -13,7 +13,7 @@ import (
 // "" if there is none.
 func (v *View) switchTarget(r *api.VolumeRecord, node api.NodeID) (found api.NodeID) {
 	for _, s := range r.Standbys {
-		if n, ok := v.Node(s.Node); ok && n.Eligible() && (node == "" || node == s.Node) {
+		if n, ok := v.Node(s.Node); ok && eligible(n) && (node == "" || node == s.Node) {
 			found = s.Node
 			if s.Status == api.StandbySync {
 				break

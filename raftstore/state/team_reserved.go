@@ -61,7 +61,7 @@ func (v *View) reservedByService(spec *api.ServiceSpec, s *api.Service) api.Rese
 	case spec.Agent:
 		scale.Count = 0
 		for n := range v.Nodes() {
-			if spec.Suits(n) {
+			if suits(spec, n) {
 				scale.Count++
 			}
 		}

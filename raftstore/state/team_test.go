@@ -13,7 +13,7 @@ func TestBuildsOfATeamNeedRoom(t *testing.T) {
 	s := newStory(t, FormatNewest)
 	s.do("rack", ConfigureRack{Rack: Rack{Name: "test", Domain: "rack.test", Network: "10.192.0.0/10"}})
 	s.do("rack", RegisterNode{Node: api.Node{ID: "n1", Name: "one", Capacity: api.Amount{CPU: 1000, Memory: 8 * api.GiB},
-		Attributes: map[string]string{api.AttributeFormat: "12"}}})
+		Attributes: map[string]string{api.AttributeLevel: "12"}}})
 	s.do("ann", PutTeam{Team: api.Team{Name: "red", Quota: api.Quota{Memory: new(api.GiB)}}, New: true})
 	s.do("ann", CreateApp{App: api.App{Name: "shop", Team: "red"}})
 	var plan ApplyPlan

@@ -173,7 +173,7 @@ func (cmd RevertVolume) apply(c *change) *api.Error {
 
 // beginRevert records the event of a revert, unless the node of its generation cannot run the service.
 func (c *change) beginRevert(r *api.VolumeRecord, g api.Generation) *api.Error {
-	if n, ok := c.Node(g.Node); !ok || !n.Eligible() {
+	if n, ok := c.Node(g.Node); !ok || !eligible(n) {
 		return api.Errorf(api.CodeConflict,
 			"generation %d of %s is on node %s, which takes no processes now; nothing was changed; see: slipway nodes",
 			g.Number, r.Name(), g.NodeName)

@@ -105,11 +105,11 @@ func (v *View) roomFor(r *api.VolumeRecord, n *api.Node) api.Amount {
 // The text follows the name of the node.
 func (v *View) Refusal(r *api.VolumeRecord, n *api.Node, size api.Bytes) string {
 	specs := v.Sharers(r.Key())
-	unsuited := func(spec *api.ServiceSpec) bool { return !spec.Suits(n) || !n.Runs(spec.Platforms) }
+	unsuited := func(spec *api.ServiceSpec) bool { return !suits(spec, n) || !n.Runs(spec.Platforms) }
 	switch ask, room := v.needAndRoom(r, n); {
 	case n.Status != api.NodeReady:
 		return "is " + string(n.Status)
-	case !n.Eligible() && !v.Returns(r.Key(), n.ID, api.KindRun):
+	case !eligible(n) && !v.Returns(r.Key(), n.ID, api.KindRun):
 		return "takes no new processes"
 	case n.ID != r.Current.Node && n.Conditions.With(api.NodeEffectEvacuate) != nil:
 		return "is sick: " + n.Conditions.With(api.NodeEffectEvacuate).Message

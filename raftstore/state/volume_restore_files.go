@@ -208,7 +208,7 @@ func (v *View) RestoreNode(r *api.VolumeRecord) (node api.NodeID, whyNot string)
 	if r.Restore.Files.Path != "" || b == nil {
 		return r.Current.Node, ""
 	}
-	if n, ok := v.Node(r.Current.Node); ok && n.Eligible() && r.Current.Missing.IsZero() &&
+	if n, ok := v.Node(r.Current.Node); ok && eligible(n) && r.Current.Missing.IsZero() &&
 		v.Refusal(r, n, b.Size) == "" {
 		return n.ID, ""
 	}

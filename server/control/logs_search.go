@@ -110,14 +110,13 @@ func logNodes(v *state.View, q api.LogQuery, now time.Time) (all, live []api.Nod
 	return slices.Sorted(maps.Keys(seen)), live
 }
 
-// jobNodes is logNodes for a job. No record says where its tasks ran. Agents that are too old for tasks would send
-// the lines of all processes.
+// jobNodes is logNodes for a job. No record says where its tasks ran.
 func jobNodes(v *state.View, j *state.Job) (all, live []api.NodeID) {
 	for p := range v.TasksOf(j) {
 		live = append(live, p.Node)
 	}
 	for n := range v.Nodes() {
-		if n.Understands(&j.Runs) && n.Pool == j.Runs.PoolName() {
+		if !n.Outdated() && n.Pool == j.Runs.PoolName() {
 			all = append(all, n.ID)
 		}
 	}

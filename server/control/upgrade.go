@@ -77,6 +77,7 @@ func planUpgrade(format uint32, servers []api.Server, nodes []api.Node) api.Upgr
 		}
 	}
 	old := outdated(nodes, servers)
+	refused := slices.IndexFunc(nodes, func(n api.Node) bool { return n.Outdated() && n.Status != api.NodeDown })
 	switch {
 	case len(behind) > 0:
 		u.Next = "upgrade the remaining servers, the leader last: " + strings.Join(behind, ", ")
@@ -86,6 +87,8 @@ func planUpgrade(format uint32, servers []api.Server, nodes []api.Node) api.Upgr
 			each = append(each, fmt.Sprintf("%s is on %s", version, strings.Join(versions[version], ", ")))
 		}
 		u.Next = "install the same version on all servers: " + strings.Join(each, "; ")
+	case refused >= 0:
+		u.Next = nodes[refused].WhyOutdated()
 	case len(old) > 0:
 		u.Next = "upgrade the remaining nodes to the version of the servers: " + strings.Join(old, ", ")
 	case u.CanFinish():

@@ -10,15 +10,11 @@ import (
 )
 
 // conditionsOf returns the command that stores what a heartbeat says of a node's conditions, and whether that is news.
-// An agent that has just started does not know them yet, so the stored ones stay. An older agent never sends any, and
-// has only those that follow from its other reports.
+// An agent that has just started does not know them yet, so the stored ones stay.
 func conditionsOf(v *state.View, node api.NodeID, reported *api.NodeConditions) (cmd state.SetConditions, news bool) {
 	n, known := v.Node(node)
-	if !known || reported == nil && n.Reads(state.FormatV05) {
+	if !known || reported == nil {
 		return cmd, false
-	}
-	if reported == nil {
-		reported = &api.NodeConditions{}
 	}
 	cmd = state.SetConditions{Node: node, Conditions: condition.Complete(n, *reported)}
 	return cmd, cmd.IsNews(v)

@@ -18,7 +18,7 @@ const unownedMax = 50
 func (s *Server) recordInventory(ctx context.Context, c *session, found *api.Inventory) {
 	v, node := s.cfg.Store.View(), c.node
 	n, known := v.Node(node)
-	if found == nil || !known || v.Format() < state.FormatV05 {
+	if found == nil || !known {
 		return
 	}
 	if reflect.DeepEqual(found, c.inventory) {

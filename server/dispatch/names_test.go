@@ -83,9 +83,11 @@ func TestLinkVariables(t *testing.T) {
 		true:  "map[ADMIN_URL:https://admin.shop.apps.test" + inside + "WEB_URL:https://web.shop.apps.test]",
 		false: "map[ADMIN_URL:https://shop--admin.apps.test" + inside + "WEB_URL:https://shop.apps.test]",
 	} {
-		s := statetest.NewWith(t, statetest.Options{
-			Settings: state.Rack{Name: "prod", Domain: "apps.test", HTTPSPort: 443}, PreviousFormat: old,
-		})
+		options := statetest.Options{Settings: state.Rack{Name: "prod", Domain: "apps.test", HTTPSPort: 443}}
+		if old {
+			options.Format = state.FormatV05 - 1
+		}
+		s := statetest.NewWith(t, options)
 		s.Must(state.CreateApp{App: api.App{Name: "shop"}})
 		if old {
 			s.FinishUpgrade()

@@ -47,6 +47,9 @@ func conditionTrouble(n *api.Node, c *api.NodeCondition) api.Trouble {
 	if c.Reason == condition.Low {
 		t.Urgent = false
 	}
+	if c.Reason == condition.Outdated {
+		t.Evidence = []string{c.Message}
+	}
 	t.State, t.Summary, t.Advice = describeCondition("node "+nodeName(n), c)
 	return t
 }
@@ -57,6 +60,9 @@ const memoryAdvice = "When memory runs out, builds are killed first, then whatev
 
 func describeCondition(node string, c *api.NodeCondition) (state, summary, advice string) {
 	switch {
+	case c.Reason == condition.Outdated:
+		return "outdated", "the agent on " + node + " is too old for this rack",
+			"Until you upgrade it, its router gets no new routes, and the rack cannot stop, replace or back up what runs there."
 	case c.Part == api.NodeEngine:
 		return "sick", fmt.Sprintf("containerd on %s is %s", node, c.Reason),
 			"The agent restarts its own containerd automatically. " +

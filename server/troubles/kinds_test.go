@@ -61,10 +61,21 @@ func TestAgentHasFailed(t *testing.T) {
 
 func TestAFirewallBlocksDNS(t *testing.T) {
 	r := running(t)
-	n := api.Node{ID: "n2", Name: "two", Capacity: api.Amount{CPU: 1000, Memory: api.GiB}, Attributes: map[string]string{api.AttributeDNSBlocked: "true"}}
-	r.apply(state.RegisterNode{Node: n})
+	r.apply(state.RegisterNode{Node: api.Node{ID: "n2", Name: "two", Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}})
+	blocked := api.NodeCondition{Part: api.NodeDNS, Reason: "blocked", Effect: api.NodeEffectAvoid}
+	r.apply(state.SetConditions{Node: "n2", Conditions: api.NodeConditions{blocked}})
 	r.says(r.want("node/n2 blocked")[0], "node two", "slipwayd check")
-	n.Attributes = nil
+	r.apply(state.SetConditions{Node: "n2"})
+	r.want()
+}
+
+func TestAnOutdatedAgent(t *testing.T) {
+	r := running(t)
+	n := api.Node{ID: "n2", Name: "two", Capacity: api.Amount{CPU: 1000, Memory: api.GiB},
+		Attributes: map[string]string{api.AttributeLevel: "14"}}
+	r.apply(state.RegisterNode{Node: n})
+	r.says(r.want("node/n2 outdated")[0], "node two", api.UpgradeNodeCommand)
+	n.Attributes = map[string]string{api.AttributeLevel: "15"}
 	r.apply(state.RegisterNode{Node: n})
 	r.want()
 }

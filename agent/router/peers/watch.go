@@ -34,7 +34,7 @@ type peer struct {
 	missed, unanswered int
 	sent, heard        time.Time
 	lost               time.Time // when it became unreached
-	// echoes means that its gateway has answered, which that of a 0.4 node does not. spoke means that its router has.
+	// echoes means that its gateway has answered. spoke means that its router has.
 	echoes, spoke bool
 	last          message // from its router
 	vouched       bool    // it has answered since the leader lost it

@@ -425,7 +425,7 @@ func TestNodesGetAHugeJobInPortions(t *testing.T) {
 		id := fmt.Sprint("n", i)
 		s.Must(state.RegisterNode{Node: api.Node{ID: api.NodeID(id), Name: id,
 			Capacity:   api.Amount{CPU: 8000, Memory: api.GiB},
-			Attributes: map[string]string{api.AttributeFormat: fmt.Sprint(api.NewestAgentFormat())}}})
+			Attributes: map[string]string{api.AttributeLevel: api.CurrentLevel.String()}}})
 	}
 	spec := &api.ServiceSpec{Name: "work", Batch: true, Scale: api.Scale{Ask: api.Amount{CPU: 1000}}}
 	for ready, want := range map[int]int{80: 80, 400: 20, 1_000_000: 10} {

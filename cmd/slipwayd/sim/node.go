@@ -225,7 +225,7 @@ func (n *node) queuedCommands() []state.Command {
 		out = append(out, state.RegisterNode{Node: api.Node{
 			ID: n.id, Name: string(n.id), BootID: fmt.Sprint(n.boot), Router: true,
 			Labels:     map[string]string{"zone": "z" + string(n.id[len(n.id)-1:])},
-			Attributes: map[string]string{api.AttributeFormat: fmt.Sprint(api.NewestAgentFormat())},
+			Attributes: map[string]string{api.AttributeLevel: api.CurrentLevel.String()},
 			Capacity:   api.Amount{CPU: 4000, Memory: 8 * api.GiB},
 		}})
 	}

@@ -20,6 +20,8 @@ type Options struct {
 	Settings state.Rack
 	// PreviousFormat starts the rack as one whose upgrade is not finished. FinishUpgrade raises its format.
 	PreviousFormat bool
+	// Format starts the rack in a certain format, to create records as an older version stored them.
+	Format uint32
 	// Actor is the author of the test's commands. The default is "ann".
 	Actor string
 	// Now is the time at which the rack's clock starts. The default is time.Unix(1e9, 0).
@@ -55,7 +57,7 @@ func NewWith(t T, o Options) *Rack {
 	t.Helper()
 	o.Actor = cmp.Or(o.Actor, "ann")
 	o.Settings = cmp.Or(o.Settings, state.Rack{Name: "test", ClusterID: "c1", Domain: "rack.test"})
-	format := uint32(state.FormatNewest)
+	format := cmp.Or(o.Format, state.FormatNewest)
 	if o.PreviousFormat {
 		format = state.FormatFloor
 	}

@@ -26,7 +26,7 @@ func isInterimDump(v *state.View, app api.AppName, spec *api.ServiceSpec, now ti
 	for _, b := range v.Backups(app, spec.Name) {
 		scheduled := b.Author == "rack" && b.Set == nil && b.Before == ""
 		if scheduled && !b.Interim && b.Status.Kept() && sameDay(b.Created, now) {
-			return v.Format() >= state.FormatV05 && isFrequent(spec.BackupSchedule)
+			return isFrequent(spec.BackupSchedule)
 		}
 	}
 	return false

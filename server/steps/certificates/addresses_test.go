@@ -9,6 +9,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/raftstore/state/statetest"
 )
 
 // issue gives the rack certificates until it requests no more, and returns the names of each.
@@ -58,9 +59,13 @@ func TestAnAppTakesOneCertificate(t *testing.T) {
 
 // TestReleasedNamesKeepTheirCertificates: the upgrade orders nothing for them, and each is renewed as it is.
 func TestReleasedNamesKeepTheirCertificates(t *testing.T) {
-	r := unfinishedRackWithCA(t)
+	r := newRackWith(t, statetest.Options{Format: state.FormatV05 - 1})
+	r.setCA()
 	r.deploy("shop", true)
-	r.issues("before the upgrade", "shop.rack.test", "web.shop.rack.test")
+	for _, host := range []string{"shop.rack.test", "web.shop.rack.test"} { // each name had a certificate of its own
+		r.Must(state.PutOrder{Host: host})
+		r.certificate(host, true, host)
+	}
 	r.deploy("blog", true)
 	r.FinishUpgrade()
 	r.issues("an app that was waiting", "web.blog.rack.test+blog.rack.test")

@@ -57,9 +57,6 @@ func wanted(v *state.View, now time.Time) (w wishes, changes time.Time) {
 	maps.DeleteFunc(w.why, func(host string, _ origin) bool {
 		return host != wildcardOf(host) && w.why[wildcardOf(host)] != 0 && wildcardServes(v, host, now)
 	})
-	if v.Format() < state.FormatV05 { // an older leader would renew a shared certificate for its first name only
-		return w, changes
-	}
 	for a, r := range activeReleases(v) {
 		for _, domain := range v.Rack().Domains() {
 			w.share(v, a, namesBelow(v, domain, a.Name, r.Services).all())

@@ -8,18 +8,10 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
-	"slipway/raftstore/state/statetest"
 )
 
 func rackWithCA(t *testing.T, domain string) *rack {
 	r := newRack(t, domain)
-	r.setCA()
-	return r
-}
-
-// unfinishedRackWithCA returns a rack whose upgrade is not finished.
-func unfinishedRackWithCA(t *testing.T) *rack {
-	r := newRackWith(t, statetest.Options{PreviousFormat: true})
 	r.setCA()
 	return r
 }
@@ -54,19 +46,6 @@ func TestAddresses(t *testing.T) {
 	r.refuse("*.rack.test")
 	r.refuse("*.rack.test")
 	r.expect("the provider does not have the zone", 0, "request *.rack.test shop.rack.test *.shop.rack.test")
-
-	// Until the upgrade is finished, the address has two labels, and each name gets its own certificate.
-	r = unfinishedRackWithCA(t)
-	r.deploy("shop", true, "z.test")
-	r.expect("no provider, before the upgrade", 0, "request z.test shop.rack.test web.shop.rack.test")
-	r.deploy("shop", true)
-	r.setProvider()
-	r.settle()
-	r.refuse("web.shop.rack.test")
-	r.settle()
-	r.refuse("*.rack.test")
-	r.refuse("*.rack.test")
-	r.expect("no zone, before the upgrade", 0, "request *.rack.test *.shop.rack.test shop.rack.test")
 
 	local := rackWithCA(t, "localhost")
 	local.deploy("shop", true)
@@ -124,16 +103,4 @@ func TestAddressesLeaveRoom(t *testing.T) {
 	r.deploy("shop", true, "www.test")
 	r.expect("the address waits", 1, "request www.test, look on day 7")
 	r.expect("the address a week later", 7, "request www.test shop.rack.test, look on day 60")
-
-	r = unfinishedRackWithCA(t) // here each app needs two certificates
-	for i := range addressesMax / 2 {
-		r.deploy(api.AppName(fmt.Sprint("review", i)), true)
-	}
-	for _, host := range Next(r.View(), start).Request {
-		r.Must(state.PutOrder{Host: host})
-		r.certificate(host, true, host)
-	}
-	r.deploy("shop", true, "www.test")
-	r.expect("the addresses wait", 1, "request www.test, look on day 7")
-	r.expect("a week later", 7, "request www.test shop.rack.test web.shop.rack.test, look on day 60")
 }

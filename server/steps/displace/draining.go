@@ -2,7 +2,6 @@ package displace
 
 import (
 	"slipway/api"
-	"slipway/raftstore/state"
 	"slipway/server/steps"
 )
 
@@ -24,7 +23,7 @@ func (p *pass) draining(n *api.Node) {
 		case q.Kind == api.KindStandby, q.Kind == api.KindPurge, q.Helps(): // a deadline never interrupts work on data
 		case overdue:
 			p.stop(q, api.StopShutdown, "the drain of node "+n.Name+" has reached its deadline")
-		case isCopy && p.v.Format() >= state.FormatV05: // an older rack cannot displace, see rollout's pass.stale
+		case isCopy:
 			copies = append(copies, q)
 		}
 	}

@@ -54,7 +54,9 @@ func (p *pass) isLost(n *api.Node, q *api.Process) bool {
 	switch {
 	case q.Kind == api.KindPurge: // it waits for the node
 		return false
-	case p.v.Exclusive(q) && n.Reads(state.FormatV05): // older agents have no leases
+	case n.Outdated() && (p.v.Exclusive(q) || q.Kind == api.KindService && q.Desired == api.DesiredRun):
+		return false // its agent may have no leases, and cannot be told to stop the process when it returns
+	case p.v.Exclusive(q):
 		return p.leaseEnded(n, q)
 	case q.Desired == api.DesiredStop, q.Desired == api.DesiredDrain && down:
 		return down || p.overdue(n) || p.silentFor(n, liveness.HoldMax)

@@ -33,7 +33,7 @@ func newRack(t *testing.T, nodes int) *rack {
 
 func (r *rack) join(id api.NodeID, addr string) {
 	r.Must(state.RegisterNode{Node: api.Node{ID: id, Name: string(id), Addr: addr, Router: true, BootID: "b",
-		Capacity: api.Amount{CPU: 1000, Memory: api.GiB}, Attributes: map[string]string{api.AttributeFormat: "12"}}})
+		Capacity: api.Amount{CPU: 1000, Memory: api.GiB}}})
 }
 
 func (r *rack) drain(id api.NodeID) { r.Must(state.UpdateNode{Node: id, Draining: new(true)}) }

@@ -185,7 +185,7 @@ func (a floating) nobody() string {
 		if n.Pool != a.Pool {
 			continue
 		}
-		if why = a.failure(n); why == "" && n.Attributes[api.AttributeFormat] == "" {
+		if why = a.failure(n); why == "" && n.Outdated() {
 			why = "the agent of node " + n.Name + " needs an upgrade"
 		} else if why == "" {
 			return ""

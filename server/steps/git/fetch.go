@@ -37,7 +37,6 @@ func Described(g *state.GitConnection, r api.GitRun, commit Head) *api.GitRun {
 }
 
 // unread reports whether the commit of a run may still turn out to ask to be skipped. Such a run stops no older one.
-// Before FormatV06 the mark is not stored, so a run that was skipped stays unread.
 func (p *pass) unread(r *api.GitRun) bool {
 	_, built := p.v.Build(r.Build)
 	return Polled(p.g, r) && !built && (p.Fetches[r.Number].Read == nil || r.Status == api.RunSkipped)
@@ -92,11 +91,10 @@ func (p *pass) describe() {
 			move.Status, move.Message = api.RunSkipped, skipMessage
 		}
 		now := Described(p.g, *r, history[0])
-		if p.v.Format() >= state.FormatV06 && (skip || now.Title != r.Title || now.Author != r.Author) {
-			move.Title, move.Author, move.Skip = now.Title, now.Author, skip
-		} else if !skip {
+		if !skip && now.Title == r.Title && now.Author == r.Author {
 			continue
 		}
+		move.Title, move.Author, move.Skip = now.Title, now.Author, skip
 		p.do(move)
 		return
 	}
@@ -122,6 +120,6 @@ func (p *pass) skip(index int, history []Head) bool {
 	}
 	run := p.runOf(history[at], false)
 	run.App, run.Forced, run.Status, run.Build = r.App, r.Forced, api.RunWaiting, p.IDs.Build()
-	p.do(state.StartGitRun{Run: run, After: new(p.g.Runs), Behind: p.v.Format() >= state.FormatV06})
+	p.do(state.StartGitRun{Run: run, After: new(p.g.Runs), Behind: true})
 	return true
 }

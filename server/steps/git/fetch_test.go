@@ -1,7 +1,6 @@
 package git
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -19,20 +18,12 @@ type byURL struct {
 	plan Plan
 }
 
-// inBothFormats also runs a test on a rack whose upgrade is not finished, and so cannot store what a fetch has read.
-func inBothFormats(t *testing.T, test func(r *byURL)) {
-	for _, previous := range []bool{false, true} {
-		t.Run(fmt.Sprint("previous format ", previous), func(t *testing.T) {
-			r := &byURL{Rack: statetest.NewWith(t, statetest.Options{PreviousFormat: previous}), t: t,
-				in: Input{IDs: api.NewIDs(1), Fetches: map[int]Fetch{}}}
-			if r.View().Format() < state.FormatV05 {
-				r.Must(state.RaiseFormat{To: state.FormatV05})
-			}
-			r.Must(state.CreateApp{App: api.App{Name: "shop"}}, state.ConnectGit{App: "shop", RepositoryID: 1,
-				Settings: api.GitSettings{Repository: "https://example.com/shop", Branch: "main"}, Remote: &api.GitRemote{}})
-			test(r)
-		})
-	}
+// newByURL returns a rack with an app that follows a repository by its URL.
+func newByURL(t *testing.T) *byURL {
+	r := &byURL{Rack: statetest.New(t), t: t, in: Input{IDs: api.NewIDs(1), Fetches: map[int]Fetch{}}}
+	r.Must(state.CreateApp{App: api.App{Name: "shop"}}, state.ConnectGit{App: "shop", RepositoryID: 1,
+		Settings: api.GitSettings{Repository: "https://example.com/shop", Branch: "main"}, Remote: &api.GitRemote{}})
+	return r
 }
 
 func (r *byURL) settle() {
@@ -83,57 +74,49 @@ func (r *byURL) has(cleared int, want ...string) {
 }
 
 func TestASkippedCommitStopsNoOlderRun(t *testing.T) {
-	inBothFormats(t, func(r *byURL) {
-		r.Must(state.PauseGit{App: "shop", Paused: true})
-		r.Must(state.StartGitRun{Run: api.GitRun{App: "shop", Target: "shop", Branch: "main", Commit: "good",
-			Author: Actor(directHost, ""), Status: api.RunWaiting}})
-		r.polls("skip")
-		r.Must(state.PauseGit{App: "shop"})
-		r.settle()
-		r.has(0, "good queued", "skip queued")
-		r.reads(2, "skip", "good")
-		r.reads(1, "good")
-		r.has(1, "good queued", "skip skipped")
-	})
+	r := newByURL(t)
+	r.Must(state.PauseGit{App: "shop", Paused: true})
+	r.Must(state.StartGitRun{Run: api.GitRun{App: "shop", Target: "shop", Branch: "main", Commit: "good",
+		Author: Actor(directHost, ""), Status: api.RunWaiting}})
+	r.polls("skip")
+	r.Must(state.PauseGit{App: "shop"})
+	r.settle()
+	r.has(0, "good queued", "skip queued")
+	r.reads(2, "skip", "good")
+	r.reads(1, "good")
+	r.has(1, "good queued", "skip skipped")
 }
 
 func TestANewerCommitSupersedesOnceItIsRead(t *testing.T) {
-	inBothFormats(t, func(r *byURL) {
-		r.polls("first")
-		r.polls("second")
-		r.polls("third")
-		r.reads(1, "first")
-		r.has(1, "first queued", "second queued", "third queued")
-		r.reads(3, "third")
-		r.has(3, "first superseded", "second superseded", "third queued")
-	})
+	r := newByURL(t)
+	r.polls("first")
+	r.polls("second")
+	r.polls("third")
+	r.reads(1, "first")
+	r.has(1, "first queued", "second queued", "third queued")
+	r.reads(3, "third")
+	r.has(3, "first superseded", "second superseded", "third queued")
 }
 
 func TestTheCommitBeforeASkippedOneGetsOneRun(t *testing.T) {
-	inBothFormats(t, func(r *byURL) {
-		r.polls("first")
-		r.reads(1, "first")
-		r.ends(1)
-		r.polls("skip2")
-		r.reads(2, "skip2", "skip1", "unseen", "first")
-		r.has(3, "first live", "skip2 skipped", "unseen queued")
-		r.ends(3)
-		want := []string{"first live", "skip2 skipped", "unseen live"}
-		if r.polls("skip2"); r.View().Format() < state.FormatV06 { // the run of the older commit has moved the head
-			r.reads(4, "skip2", "skip1", "unseen", "first")
-			want = append(want, "skip2 skipped")
-		}
-		r.polls("skip2")
-		r.has(0, want...)
-	})
+	r := newByURL(t)
+	r.polls("first")
+	r.reads(1, "first")
+	r.ends(1)
+	r.polls("skip2")
+	r.reads(2, "skip2", "skip1", "unseen", "first")
+	r.has(3, "first live", "skip2 skipped", "unseen queued")
+	r.ends(3)
+	r.polls("skip2")
+	r.polls("skip2")
+	r.has(0, "first live", "skip2 skipped", "unseen live")
 }
 
 func TestTheCommitBeforeASkippedOneDoesNotOvertakeANewerOne(t *testing.T) {
-	inBothFormats(t, func(r *byURL) {
-		r.polls("skip")
-		r.polls("newer")
-		r.reads(1, "skip", "older")
-		r.reads(2, "newer")
-		r.has(2, "skip skipped", "newer queued")
-	})
+	r := newByURL(t)
+	r.polls("skip")
+	r.polls("newer")
+	r.reads(1, "skip", "older")
+	r.reads(2, "newer")
+	r.has(2, "skip skipped", "newer queued")
 }

@@ -89,7 +89,8 @@ func acknowledged(v *state.View) routers {
 
 // cannotAcknowledge reports whether a node's router gets no new tables, although it may still get requests.
 func cannotAcknowledge(n *api.Node) bool {
-	return n.Status == api.NodeUnreachable || n.Status != api.NodeDown && n.Conditions.Of(api.NodeRouter) != nil
+	return n.Status == api.NodeUnreachable ||
+		n.Status != api.NodeDown && (n.Conditions.Of(api.NodeRouter) != nil || n.Outdated())
 }
 
 // AwaitedRouter says which router with outdated routes keeps the old copies of a service running, or "" if none does.

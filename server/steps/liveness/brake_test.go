@@ -74,16 +74,3 @@ func TestWhenANodeIsDown(t *testing.T) {
 		}
 	}
 }
-
-// During an upgrade, a node that is down loses its processes. So the brake matters all the more.
-func TestTheBrakeInAnOlderFormat(t *testing.T) {
-	for want, cuts := range map[string][]cut{
-		"n1@53":         {{from: 50}, {}, {}},
-		"":              {{50, 56}, {50.5, 58}, {51, 58}},
-		"n1@173 n2@173": {{from: 50}, {from: 51}, {}},
-	} {
-		if got := downs(statetest.NewWith(t, statetest.Options{PreviousFormat: true}), cuts, nil); got != want {
-			t.Errorf("%v: down are %q, want %q", cuts, got, want)
-		}
-	}
-}

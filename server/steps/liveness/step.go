@@ -24,8 +24,7 @@ const (
 )
 
 // A node that a new leader has not heard yet may be silent for searchFactor times as long. Its agent first has to
-// notice that the old leader is gone: that takes 5 to 10 s if the machine has lost its power, and 15 s if it hangs. An
-// agent of an older version then waits another 10 s for it.
+// notice that the old leader is gone: that takes 5 to 10 s if the machine has lost its power, and 15 s if it hangs.
 const searchFactor = 3
 
 // greetCost is how long a leader may take to accept one node. In a large rack, the nodes attach to a new leader one
@@ -70,7 +69,7 @@ func Step(v *state.View, in steps.Input) (cmds []state.Command, wake time.Time) 
 	for n := range v.Nodes() {
 		switch {
 		case n.Status == api.NodeReady:
-			p.ready(n, v.Format())
+			p.ready(n)
 		case n.Outage == nil: // it has shut down, or never started
 		case n.Status == api.NodeUnreachable:
 			p.unreachable(n)
@@ -95,10 +94,12 @@ func (p *pass) mark(n *api.Node, to api.NodeStatus, reason string) {
 	p.wake = steps.Sooner(p.wake, p.in.Now.Add(vouchMax))
 }
 
-// ready marks a node as unreachable once it has been silent for too long. A rack of an older format cannot record
-// that, so there the node is down at once, and its processes are lost.
-func (p *pass) ready(n *api.Node, format uint32) {
+// ready marks a node as unreachable once it has been silent for too long.
+func (p *pass) ready(n *api.Node) {
 	limit := cmp.Or(p.in.Silence, SilenceMax)
+	if n.Outdated() { // it has no session, and is heard only when it tries to get one
+		limit = max(limit, agentSilenceMax)
+	}
 	s := silence(n, p.in, limit, p.nodes*greetCost)
 	if since, attached := p.in.Unanswered[n.ID]; attached {
 		s.limit = max(limit, agentSilenceMax)
@@ -107,14 +108,8 @@ func (p *pass) ready(n *api.Node, format uint32) {
 			s = machine
 		}
 	}
-	if !p.reached(s.deadline()) {
-		return
-	}
-	reason := fmt.Sprintf("silent for %s", p.in.Now.Sub(s.since).Round(time.Second))
-	if format >= state.FormatV05 {
-		p.mark(n, api.NodeUnreachable, reason)
-	} else if !p.brake.many(s.since) || p.reached(s.deadline().Add(HoldMax)) {
-		p.cmds = append(p.cmds, state.SetNodeStatus{Node: n.ID, Status: api.NodeDown, Reason: reason})
+	if p.reached(s.deadline()) {
+		p.mark(n, api.NodeUnreachable, fmt.Sprintf("silent for %s", p.in.Now.Sub(s.since).Round(time.Second)))
 	}
 }
 

@@ -259,8 +259,7 @@ func (s *step) advance(r *state.ManagedResource) {
 // news reports whether AWS lists other options for a working resource than its record has observed.
 func (s *step) news(r *state.ManagedResource, t Thing) bool {
 	settled := r.Phase == managed.Ready || r.Phase == managed.Creating && r.Accepted
-	return s.v.Format() >= state.FormatV05 && settled && t.Usable && !t.Foreign && len(t.Options) > 0 &&
-		!maps.Equal(r.Observed, t.Options)
+	return settled && t.Usable && !t.Foreign && len(t.Options) > 0 && !maps.Equal(r.Observed, t.Options)
 }
 
 // finish makes a new resource ready, if a node can connect to it.

@@ -86,7 +86,7 @@ func (m *model) reclaimBackups(t *rapid.T) {
 		after, exists := m.View().Backup(state.BackupName(b))
 		local := exists && !after.OnlyInBucket()
 		switch {
-		case local != (slices.Contains(m.backups, b.ID) || b.Elsewhere == "" && m.View().Format() >= state.FormatV06):
+		case local != (slices.Contains(m.backups, b.ID) || b.Elsewhere == ""):
 			t.Fatalf("backup %s is on the servers: %v; they must keep %v", b.ID, local, m.backups)
 		case b.Elsewhere != "" && !exists:
 			t.Fatalf("the bucket loses backup %s", b.ID)
@@ -98,10 +98,7 @@ func (m *model) reclaimBackups(t *rapid.T) {
 
 func TestWhatIsNeededIsNeverReclaimed(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		m := &model{Rack: statetest.NewWith(t, statetest.Options{Tick: time.Hour, Actor: "rack", PreviousFormat: true})}
-		// In the format of version 0.5, the commands of its leaders must keep their effect.
-		format := rapid.SampledFrom([]uint32{state.FormatV05, state.FormatNewest}).Draw(t, "format")
-		m.Must(state.RaiseFormat{To: format})
+		m := &model{Rack: statetest.NewWith(t, statetest.Options{Tick: time.Hour, Actor: "rack"})}
 		m.Must(state.CreateApp{App: api.App{Name: "shop"}})
 		m.build(t)
 		t.Repeat(map[string]func(*rapid.T){
@@ -114,10 +111,10 @@ func TestWhatIsNeededIsNeverReclaimed(t *testing.T) {
 // TestOnlyVersion05ReclaimsVolumeBackups: its commands must replay, but this version neither proposes nor accepts them.
 func TestOnlyVersion05ReclaimsVolumeBackups(t *testing.T) {
 	for format, want := range map[uint32]int{state.FormatV05: 1, state.FormatNewest: 3} {
-		r := statetest.NewWith(t, statetest.Options{Tick: time.Hour, PreviousFormat: true})
+		r := statetest.NewWith(t, statetest.Options{Tick: time.Hour, Format: format})
 		spec := api.ServiceSpec{Name: "resource-db", Resource: "postgres"}
 		spec.Volumes = []api.Volume{{Name: "data", Path: "/data"}}
-		r.Must(state.RaiseFormat{To: format}, state.CreateApp{App: api.App{Name: "shop"}},
+		r.Must(state.CreateApp{App: api.App{Name: "shop"}},
 			state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{spec}}},
 			state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}},
 			state.BeginRestore{ // the shortest way to a volume

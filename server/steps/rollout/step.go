@@ -20,13 +20,13 @@ const causeCancelled = "cancelled by a user"
 
 // Step moves all open deployments at their pace, and keeps all other services at their scale.
 func Step(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command, wake time.Time) {
-	leaving, faulty := draining(v), impaired(v)
+	faulty := impaired(v)
 	for _, a := range apps(v, ch) {
 		if a.Deleting {
 			cmds = append(cmds, wantNothing(v, a.Name)...)
 			continue
 		}
-		p := &pass{v: v, app: a, in: in, draining: leaving, impaired: faulty}
+		p := &pass{v: v, app: a, in: in, impaired: faulty}
 		p.step()
 		cmds = append(cmds, p.cmds...)
 		wake = steps.Sooner(wake, p.wake)
@@ -43,17 +43,6 @@ func wantNothing(v *state.View, app api.AppName) (cmds []state.Command) {
 		}
 	}
 	return cmds
-}
-
-// draining returns the names of the nodes whose drain is left to the rollout, see pass.stale.
-func draining(v *state.View) map[api.NodeID]string {
-	names := map[api.NodeID]string{}
-	for n := range v.Nodes() {
-		if n.Draining && v.Format() < state.FormatV05 {
-			names[n.ID] = n.Name
-		}
-	}
-	return names
 }
 
 // apps returns the apps that changed, and those whose scale or deployment depends on nodes that changed.
@@ -89,13 +78,11 @@ func followsNodes(v *state.View, a *api.App) bool {
 
 // pass handles one app.
 type pass struct {
-	v    *state.View
-	app  *api.App
-	in   steps.Input
-	cmds []state.Command
-	wake time.Time
-	// draining is the result of the function draining.
-	draining       map[api.NodeID]string
+	v              *state.View
+	app            *api.App
+	in             steps.Input
+	cmds           []state.Command
+	wake           time.Time
 	impaired       map[api.NodeID]string
 	sourceReleases map[serviceRelease]api.ReleaseID // see sourceRelease
 	// began is when the deployment that is rolled back began; zero if there is none.

@@ -18,7 +18,7 @@ type tally struct {
 	keptUnready  int            // copies of it that are not ready, but older than the deployment that is rolled back
 	old          int            // copies to be replaced that still use resources, including leaving ones
 	leaving      int            // those that drain or stop
-	stale        []*api.Process // running copies of the release that must be replaced, see pass.stale
+	stale        []*api.Process // running copies of the release that a restart replaces
 	others       []api.Want     // what Want has of other releases, the most ready first
 
 	workingOf    map[api.ReleaseID]int // copies that are worth keeping
@@ -34,18 +34,6 @@ func (t tally) proved() bool { return t.ready > 0 && t.ready == t.fresh }
 // unplaced reports whether the scheduler still has to place a copy of the release.
 func (t tally) unplaced() bool { return t.wanted > t.fresh+len(t.stale) }
 
-// stale returns why a copy of the release in force must be replaced by another one of the same release, or "" if it
-// may stay. A rack below state.FormatV05 cannot displace copies, so it drains a node as if they had been restarted.
-func (p *pass) stale(svc *api.Service, spec *api.ServiceSpec, q *api.Process) string {
-	if q.Created.Before(svc.RestartAt) {
-		return "the service was restarted"
-	}
-	if node, drains := p.draining[q.Node]; drains && spec != nil && !spec.Agent && !spec.Pinned() {
-		return "node " + node + " is draining"
-	}
-	return ""
-}
-
 // singletonsMax is how many old copies are searched for a singleton. Nothing starts beside one, so it is among the
 // first.
 const singletonsMax = 4
@@ -57,7 +45,6 @@ func (p *pass) isSingleton(release api.ReleaseID, service api.ServiceName) bool 
 
 func (p *pass) tally(svc *api.Service, release api.ReleaseID) (t tally) {
 	t.workingOf = map[api.ReleaseID]int{}
-	spec, _ := p.v.Spec(release, svc.Key.Service)
 	for q := range p.v.LiveOf(svc.Key) {
 		if q.Kind != api.KindService || p.side.hides(q.Service, q.Release) {
 			continue
@@ -71,7 +58,7 @@ func (p *pass) tally(svc *api.Service, release api.ReleaseID) (t tally) {
 			t.workingOf[q.Release]++
 			t.mayHang = t.mayHang || !q.Ready && (q.Release != release || q.Created.Before(svc.RestartAt))
 		}
-		running, stale := q.Desired == api.DesiredRun, p.stale(svc, spec, q) != ""
+		running, stale := q.Desired == api.DesiredRun, q.Created.Before(svc.RestartAt)
 		if !running && (stale || q.Release != release) {
 			t.leaving++
 		}
@@ -162,7 +149,7 @@ func (p *pass) want(svc *api.Service, release api.ReleaseID) ([]api.Want, bool) 
 	wantNew, _ := b.next(t.fresh, t.ready, max(t.old-t.leaving, total(old)), t.leaving)
 	keep := min(wantOld, t.staleWorking)
 	for _, q := range t.stale[keep:] {
-		p.cmds = append(p.cmds, state.StopProcess{Process: q.ID, Cause: api.StopRestart, Reason: p.stale(svc, spec, q)})
+		p.cmds = append(p.cmds, state.StopProcess{Process: q.ID, Cause: api.StopRestart, Reason: "the service was restarted"})
 	}
 	var want []api.Want
 	if wantNew+keep > 0 {

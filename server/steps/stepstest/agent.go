@@ -2,7 +2,6 @@ package stepstest
 
 import (
 	"slices"
-	"strconv"
 	"time"
 
 	"slipway/api"
@@ -30,6 +29,9 @@ func (r *Rack) agents() {
 			continue
 		}
 		r.beats[n.ID] = r.now
+		if n.Outdated() {
+			continue // it is heard, but has no session
+		}
 		if n.Status != api.NodeReady {
 			r.register(n.ID, n.BootID)
 		}
@@ -45,7 +47,7 @@ func (r *Rack) agents() {
 
 func (r *Rack) register(id api.NodeID, boot string) {
 	n := api.Node{ID: id, Name: string(id), BootID: boot, Router: true}
-	n.Attributes = map[string]string{api.AttributeFormat: strconv.Itoa(api.NewestAgentFormat())}
+	n.Attributes = map[string]string{api.AttributeLevel: api.CurrentLevel.String()}
 	if id == usualNode {
 		n.Pool, n.Router = usualPool, false
 	}

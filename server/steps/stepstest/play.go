@@ -42,6 +42,7 @@ const app api.AppName = "shop"
 //	unheard <node>                  the leader does not hear it, but other nodes reach it
 //	sick <node> · well <node>       its engine hangs, or works again
 //	cordon <node> · uncordon <node>
+//	outdate <node>                  its agent is too old, and is refused; "node <id>" upgrades it
 //	build                           a build is asked for
 //	run <duration>                  time passes
 //	show                            what is alive, wanted and routed
@@ -139,6 +140,11 @@ func (r *Rack) playNode(t *testing.T, cmd string, id api.NodeID) {
 	case "reboot":
 		r.up[id] = true
 		r.register(id, strconv.FormatUint(r.index, 10))
+	case "outdate":
+		n, _ := r.State.View().Node(id)
+		old := *n
+		old.Attributes = map[string]string{api.AttributeLevel: (api.OldestLevel - 1).String()}
+		r.apply("node/"+string(id), state.RegisterNode{Node: old})
 	case "drain", "undrain":
 		drain := cmd == "drain"
 		r.apply("ann", state.UpdateNode{Node: id, Draining: &drain})

@@ -45,10 +45,7 @@ type Rack struct {
 }
 
 // New returns an empty rack led by decide.
-func New(decide Decide) *Rack { return NewAtFormat(decide, state.FormatNewest) }
-
-// NewAtFormat is New for a rack whose upgrade is not finished.
-func NewAtFormat(decide Decide, format uint32) *Rack {
+func New(decide Decide) *Rack {
 	r := &Rack{
 		State: state.New(), decide: decide, start: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), ids: api.NewIDs(1),
 		beats: map[api.NodeID]time.Time{}, up: map[api.NodeID]bool{}, scripts: map[api.ReleaseID]script{},
@@ -57,7 +54,7 @@ func NewAtFormat(decide Decide, format uint32) *Rack {
 	}
 	r.now, r.leader = r.start, r.start
 	r.apply("setup", state.ConfigureRack{Rack: state.Rack{Name: "test", Domain: "rack.test"}})
-	r.apply("setup", state.RaiseFormat{To: format})
+	r.apply("setup", state.RaiseFormat{To: state.FormatNewest})
 	return r
 }
 

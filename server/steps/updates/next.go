@@ -137,7 +137,7 @@ func Refusal(v *state.View, a *api.App) string {
 		}
 	}
 	for n := range v.Nodes() {
-		if n.Capacity.CPU > 0 && (n.NoIsolation() != "" || !n.Reads(state.FormatDocker)) {
+		if n.Capacity.CPU > 0 && (n.NoIsolation() != "" || n.Outdated()) {
 			return fmt.Sprintf("node %s cannot keep a clone from the internet; see: slipway nodes", n.Name)
 		}
 	}

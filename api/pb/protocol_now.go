@@ -1,6 +1,0 @@
-//go:build !slipway_next
-
-package pb
-
-// Protocol is the newest protocol version between agents and servers that this program supports.
-const Protocol uint32 = 1
