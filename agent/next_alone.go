@@ -35,15 +35,10 @@ func revivable(want *api.Assignment) bool {
 	return !needsConsent(want) && !slices.ContainsFunc(want.Spec.Volumes, func(v api.Volume) bool { return v.Kept() })
 }
 
-// needsConsent reports whether a restart needs a lease or an exemption. It reads the spec too, because older servers
-// set neither Exclusive nor Replicated.
+// needsConsent reports whether a restart needs a lease or an exemption. A database may have got standbys since it was
+// assigned.
 func needsConsent(want *api.Assignment) bool {
-	s := &want.Spec
-	if want.Exclusive || want.Kind != api.KindService {
-		return want.Exclusive
-	}
-	return engines.Of(s.Resource).Standbys.Can() ||
-		s.Singleton && !s.NoLease && !s.Agent && s.Resource == "" && !s.Pinned()
+	return want.Exclusive || want.Kind == api.KindService && engines.Of(want.Spec.Resource).Standbys.Can()
 }
 
 // needsRestart reports whether a copy has failed, and would be restarted in place if no leader answers.

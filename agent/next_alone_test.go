@@ -42,7 +42,6 @@ func TestWhatANodeRestartsAlone(t *testing.T) {
 		"with standbys":      {func(a A, l *Local) { a.Replicated, l.Lease.Exempt = true, true }, false, false},
 		"leased":             {func(a A, l *Local) { a.Exclusive, l.Lease.Until = true, now.Add(1) }, true, false},
 		"lease over":         {func(a A, l *Local) { a.Exclusive, l.Lease.Until = true, now }, false, false},
-		"older singleton":    {func(a A, _ *Local) { a.Spec.Singleton = true }, false, false},
 		"lease: false":       {func(a A, _ *Local) { a.Spec.Singleton, a.Spec.NoLease = true, true }, true, true},
 	} {
 		for rebooted, want := range map[bool]bool{false: c.crash, true: c.reboot} {

@@ -21,6 +21,7 @@ import (
 //	node       → id            the node's identity, created once
 //	node       → proof         the secret with which it joins again, created once
 //	node       → cluster       the rack that the node belongs to
+//	node       → migrated      how many migrations have run, see migrate.go
 //	node       → disk          disk{size of the file system, the rack's share of it}
 //	processes  → <process ID>  record{Assignment without secrets, Local, encrypted secrets}
 //	routes     → table         the newest route table
@@ -51,8 +52,8 @@ type record struct {
 // batchDelay is how long a write waits for others to share its fsync.
 const batchDelay = 500 * time.Microsecond
 
-// openStore opens or creates the store in dir. A second agent on the same directory gets an
-// error instead of waiting.
+// openStore opens or creates the store in dir, and migrates it. A second agent on the same directory gets an error
+// instead of waiting.
 func openStore(dir string) (*store, error) {
 	path := filepath.Join(dir, storeFile)
 	db, err := bbolt.Open(path, 0o600, &bbolt.Options{Timeout: 2 * time.Second, NoFreelistSync: true})
@@ -67,7 +68,7 @@ func openStore(dir string) (*store, error) {
 				return fmt.Errorf("create bucket %s: %w", b, err)
 			}
 		}
-		return nil
+		return migrate(tx)
 	})
 	if err != nil {
 		db.Close()

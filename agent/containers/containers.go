@@ -363,10 +363,6 @@ func (c *Engine) Adopt(a *api.Assignment) {
 	if engine, ok := c.Runtime.(runtime.Evictor); ok {
 		engine.SetOOMScore(a.Process, c.oomScore(a))
 	}
-	if a.Spec.WritesSharedVolume() { // an older server did not say whether it is alone, and its successor may be
-		held := *a
-		held.Spec.Singleton, a = true, &held
-	}
 	c.reservations.adopt(a.Process, a.Grant, c.exclusive(a))
 }
 

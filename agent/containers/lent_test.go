@@ -48,15 +48,13 @@ func TestOneOffsGetTheVolumesOfTheirService(t *testing.T) {
 	}
 }
 
-// TestASuccessorWaitsForAnAdoptedCopy: an older server did not tell the node that a copy must have its volume alone. After
-// the upgrade, its successor waits for it all the same.
 func TestASuccessorWaitsForAnAdoptedCopy(t *testing.T) {
 	engine, _ := newEngine(t)
 	old, next := granted("pold", 0), granted("pnext", 0)
 	for _, a := range []*api.Assignment{old, next} {
 		a.Grant, a.Spec.Volumes = nil, []api.Volume{{Name: "data", Path: "/data"}}
 	}
-	next.Spec.Singleton = true
+	old.Spec.Singleton, next.Spec.Singleton = true, true
 	engine.Adopt(old)
 	impatient, giveUp := context.WithCancel(t.Context())
 	giveUp()
