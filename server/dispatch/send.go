@@ -18,10 +18,8 @@ type sentState struct {
 	routes       uint64
 	servers      string
 	drains       string
-	// table is the last route table of an agent that takes changes of it, which takesRoutes says.
-	table       *pb.Routes
-	takesRoutes bool
-	// isolation is nil for an agent that does not know of it.
+	table        *pb.Routes // the last route table
+	// isolation is nil for an agent that does not enforce it, such as a stand-in.
 	isolation *isolationVersion
 	// tasks is how many of the assignments that the last message added or took away may be those of tasks.
 	tasks int
@@ -37,7 +35,7 @@ func (s *Server) sendUpdates(ctx context.Context, c *session) error {
 	if err := c.docs.awaitView(ctx, c.attachedAt); err != nil {
 		return err
 	}
-	has := sentState{takesRoutes: c.routeChanges}
+	has := sentState{}
 	if c.isolates {
 		has.isolation = &isolationVersion{}
 	}
@@ -103,7 +101,7 @@ func (s *Server) updates(c *session, has *sentState, buffer *[]byte) (out []*pb.
 		has.peers, has.names = c.docs.changeNumbers(c.peers, c.names)
 	}
 	stale := c.stale.Swap(false) || !has.whole // before the state is read, so that no later change is missed
-	v, before, after := c.docs.updates(has, c.changes)
+	v, before, after := c.docs.updates(has)
 	out = before
 	if stale {
 		now, m := s.assigned(v, c, has, buffer)
@@ -127,7 +125,7 @@ func (d *sharedDocs) changeNumbers(peers, names digest) (atPeers, atNames uint64
 }
 
 // updates returns the current state, and the documents to send before and after the assignments of that state.
-func (d *sharedDocs) updates(has *sentState, changes bool) (v *state.View, before, after []*pb.ServerMessage) {
+func (d *sharedDocs) updates(has *sentState) (v *state.View, before, after []*pb.ServerMessage) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if m := d.isolation.since(has.isolation); m != nil {
@@ -135,15 +133,13 @@ func (d *sharedDocs) updates(has *sentState, changes bool) (v *state.View, befor
 	}
 	if !has.whole || d.version != has.routes {
 		before = append(before, d.routesSince(has.table))
-		if has.takesRoutes {
-			has.table = d.routes.GetRoutes()
-		}
+		has.table = d.routes.GetRoutes()
 	}
 	if d.peers.at != has.peers {
-		before = append(before, d.peersSince(has.peers, changes))
+		before = append(before, d.peersSince(has.peers))
 	}
 	if d.names.at != has.names {
-		after = append(after, d.namesSince(has.names, changes))
+		after = append(after, d.namesSince(has.names))
 	}
 	if !has.whole || d.serversText != has.servers {
 		after = append(after, d.list)
@@ -165,7 +161,7 @@ func (s *Server) assigned(
 	if has.whole && len(diff.fresh)+len(diff.gone) == 0 {
 		return has.assigned, nil
 	}
-	set := &pb.AssignmentSet{Version: v.Index(), Change: has.whole && c.changes, Gone: diff.gone}
+	set := &pb.AssignmentSet{Version: v.Index(), Change: has.whole, Gone: diff.gone}
 	if !set.Change {
 		diff.fresh, set.Gone = diff.now, nil
 	}

@@ -56,7 +56,7 @@ func TestAssignmentsWaitForThoseBefore(t *testing.T) {
 		s := New(Config{Secrets: plain{}, Log: slog.New(slog.DiscardHandler)})
 		st, place := oneNode(t)
 		c, agent, servers := addSessions(s, 1000)[0], &receiver{began: time.Now()}, &pb.Servers{}
-		c.stream, c.changes = agent, true
+		c.stream = agent
 		c.docs = &sharedDocs{servers: func() *pb.Servers { return servers }, sticky: s.cfg.StickyKeys}
 		c.docs.setView(st.View(), state.Everything())
 		go s.sendUpdates(t.Context(), c)

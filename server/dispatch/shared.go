@@ -48,7 +48,7 @@ type sharedDocs struct {
 type changesKey struct {
 	document string
 	since    uint64
-	changes  bool
+	whole    bool // the whole document instead
 }
 
 // setView takes a newer state. It does not update the documents.
@@ -243,13 +243,9 @@ func (d *sharedDocs) message(
 	if m := d.changes[at]; m != nil {
 		return m
 	}
-	var m *pb.ServerMessage
-	known := false
-	if at.changes {
-		m, known = changes()
-	}
+	m, known := changes()
 	if !known {
-		all := changesKey{document: at.document}
+		all := changesKey{document: at.document, whole: true}
 		if m = d.changes[all]; m == nil {
 			m = whole()
 			d.changes[all] = m
@@ -259,21 +255,21 @@ func (d *sharedDocs) message(
 	return m
 }
 
-func (d *sharedDocs) namesSince(since uint64, changes bool) *pb.ServerMessage {
+func (d *sharedDocs) namesSince(since uint64) *pb.ServerMessage {
 	wrap := func(n *pb.Names) *pb.ServerMessage {
 		return &pb.ServerMessage{Kind: &pb.ServerMessage_Names{Names: n}}
 	}
-	return d.message(changesKey{"names", since, changes}, func() (*pb.ServerMessage, bool) {
+	return d.message(changesKey{document: "names", since: since}, func() (*pb.ServerMessage, bool) {
 		n, known := d.names.changes(since)
 		return wrap(n), known
 	}, func() *pb.ServerMessage { return wrap(d.names.whole()) })
 }
 
-func (d *sharedDocs) peersSince(since uint64, changes bool) *pb.ServerMessage {
+func (d *sharedDocs) peersSince(since uint64) *pb.ServerMessage {
 	wrap := func(p *pb.Peers) *pb.ServerMessage {
 		return &pb.ServerMessage{Kind: &pb.ServerMessage_Peers{Peers: p}}
 	}
-	return d.message(changesKey{"peers", since, changes}, func() (*pb.ServerMessage, bool) {
+	return d.message(changesKey{document: "peers", since: since}, func() (*pb.ServerMessage, bool) {
 		p, known := d.peers.changes(since)
 		return wrap(p), known
 	}, func() *pb.ServerMessage { return wrap(d.peers.whole()) })
