@@ -3,7 +3,7 @@
 //
 // Load is pure: it does no I/O, reads no clock and starts nothing. Callers read the first of FileNames that exists.
 // The CLI and the server both use this package, so `slipway apps validate` and a promotion always agree. It imports
-// only api and a YAML parser.
+// only api, small internal libraries and a YAML parser.
 //
 // # Pipeline
 //

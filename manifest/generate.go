@@ -4,6 +4,7 @@ import (
 	"maps"
 	"strings"
 
+	"slipway/internal/textfile"
 	"slipway/manifest/internal/grammar"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
@@ -41,7 +42,7 @@ func (l *loader) parse(text string) (root *tree.Node, vars []string) {
 // Generates returns the variables that a manifest lets the rack generate. They do not depend on the environment, so
 // it also works for a manifest that Load refuses without them.
 func Generates(text string) []Generated {
-	if !strings.Contains(values.Text([]byte(text)), "generate") {
+	if !strings.Contains(textfile.Decode(text), "generate") {
 		return nil
 	}
 	l := &loader{Report: &tree.Report{}}

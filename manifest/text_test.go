@@ -36,7 +36,7 @@ func TestFilesAsEditorsSaveThem(t *testing.T) {
 		"lines of Windows": strings.ReplaceAll(saved, "\n", "\r\n"), "lines of an old Mac": strings.ReplaceAll(saved, "\n", "\r"),
 		"no last line end": strings.TrimSuffix(saved, "\n"),
 	} {
-		m, err := manifest.Load(manifest.Text([]byte(file)), manifest.Options{})
+		m, err := manifest.Load(file, manifest.Options{})
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue

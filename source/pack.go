@@ -140,10 +140,7 @@ func parseIgnore(name string, text []byte) (*patternmatcher.PatternMatcher, erro
 // readText is readInside for texts, which PowerShell writes as UTF-16.
 func readText(dir, name string) ([]byte, error) {
 	text, err := readInside(dir, name)
-	if err != nil {
-		return nil, err
-	}
-	return textfile.Decode(text)
+	return textfile.Decode(text), err
 }
 
 // textMax limits the files that are read whole. It is the limit of BuildKit for a Dockerfile.

@@ -56,7 +56,7 @@ func ReadManifest(dir, name string) (ManifestFile, error) {
 		}
 		text, err := read()
 		if err == nil {
-			return ManifestFile{Name: n, Text: manifest.Text(text)}, nil
+			return ManifestFile{Name: n, Text: textfile.Decode(string(text))}, nil
 		}
 		if errors.Is(err, textfile.ErrTooLarge) {
 			err = fmt.Errorf("%w; a manifest has at most %s", err, api.Bytes(manifest.SizeMax))

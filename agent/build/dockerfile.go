@@ -11,10 +11,9 @@ import (
 	"strings"
 
 	"github.com/moby/buildkit/frontend/dockerfile/parser"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
 	"slipway/api"
+	"slipway/internal/textfile"
 )
 
 const (
@@ -66,7 +65,7 @@ func planBuild(source *tree, service *api.ServiceSpec, job *Job) (*plan, error) 
 	common, _ := dir.resolve(ignoreFile)
 	for _, text := range []*node{file, own, common} {
 		if err := source.asUTF8(text); err != nil {
-			return nil, fmt.Errorf("service %s: read what is saved as UTF-16: %w", service.Name, err)
+			return nil, fmt.Errorf("service %s: convert the Dockerfile and its ignore list to UTF-8: %w", service.Name, err)
 		}
 	}
 	p := &plan{context: buildContext{source, dir}, dockerfile: spec.Dockerfile, target: spec.Target}
@@ -85,20 +84,20 @@ func planBuild(source *tree, service *api.ServiceSpec, job *Job) (*plan, error) 
 	return p, err
 }
 
-// asUTF8 converts a file that Windows saved as UTF-16: the engine reads only UTF-8. It ignores nil, and what is no
-// small file.
+// asUTF8 converts a file that has a byte order mark, because the engine reads only UTF-8. It ignores nil, and anything
+// that is not a small file.
 func (t *tree) asUTF8(file *node) error {
 	if file == nil || !file.mode.IsRegular() || file.size > dockerfileMax {
 		return nil // whoever needs it tells
 	}
 	text, err := io.ReadAll(t.open(file))
-	if err != nil || !bytes.HasPrefix(text, []byte{0xff, 0xfe}) && !bytes.HasPrefix(text, []byte{0xfe, 0xff}) {
+	if err != nil {
 		return err
 	}
-	if text, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), text); err != nil {
-		return err
+	if decoded := textfile.Decode(text); !bytes.Equal(decoded, text) {
+		return t.rewrite(file, decoded)
 	}
-	return t.rewrite(file, text)
+	return nil
 }
 
 func (t *tree) readDockerfile(file *node) ([]byte, error) {

@@ -62,6 +62,8 @@ func forbidden(pkg, path string) string {
 		return "it only answers calls; a loop declares what it needs from a call, as server/clones does"
 	case within(path, "github.com/versity") && pkg != "cmd/slipbox/bucket":
 		return "it brings a minute of dependencies to compile, which only slipbox has"
+	case below(path, "golang.org/x/text/encoding golang.org/x/text/transform") && pkg != "internal/textfile":
+		return "textfile.Decode and textfile.NewReader are the one way from bytes to text"
 	case within(path, "github.com/hashicorp/nomad"):
 		return "its licence is not ours"
 	case within(path, "github.com/hashicorp/hcl") && pkg != "cmd/slipway/nomad",
@@ -103,6 +105,7 @@ func TestWrongImportsAreFound(t *testing.T) {
 		"server/convox":        "github.com/hashicorp/hcl/v2",
 		"cmd/slipwayd/sim":     "slipway/cmd/slipway/nomad",
 		"cmd/slipway/nomad":    "github.com/hashicorp/nomad/api",
+		"agent/build":          "golang.org/x/text/encoding/unicode",
 		"cmd/slipwayd":         "slipway/e2e/rig",
 		"server/data/backups":  "github.com/aws/aws-sdk-go-v2/aws",
 	} {

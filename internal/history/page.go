@@ -10,6 +10,8 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
+
+	"slipway/internal/textfile"
 )
 
 // Metric has the series with one name. A histogram consists of three: its buckets, its sum and its count.
@@ -51,7 +53,7 @@ func ReadPage(text []byte, labels []string) (out []Metric, err error) {
 // withoutComments leaves the lines with samples, at their numbers.
 func withoutComments(text []byte) *bytes.Buffer {
 	out := bytes.NewBuffer(make([]byte, 0, len(text)+1))
-	for line := range bytes.Lines(bytes.TrimPrefix(text, []byte("\uFEFF"))) {
+	for line := range bytes.Lines(textfile.Decode(text)) {
 		if line = bytes.TrimSpace(line); !bytes.HasPrefix(line, []byte("#")) {
 			out.Write(line)
 		}

@@ -1,4 +1,4 @@
-// Package textfile reads small files with a size limit, in the encodings that editors write.
+// Package textfile reads files with a size limit, and turns the encodings that editors write into UTF-8.
 package textfile
 
 import (
@@ -36,7 +36,13 @@ func Read(name string, limit api.Bytes) ([]byte, error) {
 }
 
 // Decode returns a text as UTF-8 without a byte order mark. PowerShell writes UTF-16, and Notepad may add the mark.
-func Decode(content []byte) ([]byte, error) {
-	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), content)
-	return text, err
+// Content without a mark is returned unchanged, even if it is not valid UTF-8.
+func Decode[T string | []byte](content T) T {
+	text, _, _ := transform.Bytes(decoder(), []byte(content)) // it never fails: invalid UTF-16 becomes U+FFFD
+	return T(text)
 }
+
+// NewReader is Decode for a stream.
+func NewReader(content io.Reader) io.Reader { return transform.NewReader(content, decoder()) }
+
+func decoder() transform.Transformer { return unicode.BOMOverride(transform.Nop) }

@@ -14,7 +14,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"slipway/api"
-	"slipway/manifest"
+	"slipway/internal/textfile"
 )
 
 // objectScheme starts the URL of an uploaded source: object://<app>/sha256:<digest>.
@@ -82,7 +82,7 @@ func manifestOfSource(r io.Reader, name string) (string, error) {
 		if err != nil {
 			return "", api.Errorf(api.CodeInvalid, "the source cannot be unpacked: %w", err)
 		}
-		return manifest.Text(text), nil
+		return textfile.Decode(string(text)), nil
 	}
 }
 

@@ -118,7 +118,7 @@ func (rn *Runner) readWarnings(ctx context.Context, b *api.Build) []string {
 
 // variablesRead returns the variables that Dockerfiles name, and those that a manifest gives to their arguments.
 func variablesRead(dockerfiles, manifest string, env map[string]string) (read []string) {
-	dockerfiles = strings.NewReplacer("\ufeff", "", "\\\r\n", " ", "\\\n", " ").Replace(dockerfiles)
+	dockerfiles = strings.NewReplacer("\\\r\n", " ", "\\\n", " ").Replace(dockerfiles)
 	words := func(text string) []string {
 		return strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" \t\r=,\"'${}:[]/", r) })
 	}

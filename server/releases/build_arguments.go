@@ -11,10 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
 	"slipway/api"
+	"slipway/internal/textfile"
 )
 
 // dockerfileMax is the size of the largest Dockerfile that builders read.
@@ -39,8 +37,7 @@ func Dockerfiles(ctx context.Context, walk WalkSource, b *api.Build) (string, er
 		if h.Typeflag != tar.TypeReg || !wanted[strings.ToLower(path.Clean(h.Name))] {
 			return nil
 		}
-		decoded := transform.NewReader(io.LimitReader(content, dockerfileMax), unicode.BOMOverride(transform.Nop))
-		text, err := io.ReadAll(decoded)
+		text, err := io.ReadAll(textfile.NewReader(io.LimitReader(content, dockerfileMax)))
 		texts = append(texts, string(text))
 		return err
 	})

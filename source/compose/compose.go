@@ -12,7 +12,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"slipway/api/pattern"
-	"slipway/manifest"
+	"slipway/internal/textfile"
 	"slipway/source/draft"
 )
 
@@ -88,7 +88,7 @@ func Find(dir string) string { return firstIn(dir, FileNames()) }
 // Chosen reports whether COMPOSE_FILE names the files of a directory, in a shell or in its .env.
 func Chosen(dir string, shell map[string]string) bool {
 	text, _ := readFile(filepath.Join(dir, ".env")) // Read says what is wrong with it
-	return shell[consts.ComposeFilePath] != "" || choosesFiles.MatchString(manifest.Text([]byte(text)))
+	return shell[consts.ComposeFilePath] != "" || choosesFiles.MatchString(textfile.Decode(text))
 }
 
 var choosesFiles = pattern.New(`(?m)^\x{FEFF}?\s*(export +)?COMPOSE_FILE *= *\S`)

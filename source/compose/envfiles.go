@@ -15,7 +15,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"slipway/api/pattern"
-	"slipway/manifest"
+	"slipway/internal/textfile"
 	"slipway/manifest/values"
 	"slipway/source/draft"
 )
@@ -44,7 +44,7 @@ var lineInError = pattern.New(`^line (\d+): ([a-z ]*[a-z])`)
 // parseEnv reads an env file that is named at a place, and reports whether it exists.
 func (c *converter) parseEnv(at place, path, format string, lookup dotenv.LookupFn) (map[string]string, bool) {
 	text, found := c.readValues(at, path)
-	text, at = strings.TrimPrefix(manifest.Text([]byte(text)), "\uFEFF"), place{file: c.short(path)}
+	text, at = textfile.Decode(text), place{file: c.short(path)}
 	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text) + "\n"
 	if line := tooLargeAt(text, lookup); line > 0 && format != "raw" {
 		c.problem(place{at.file, line}, "its variables add up to more than %d MiB; refer to fewer of them", valuesMax>>20)

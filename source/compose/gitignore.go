@@ -7,7 +7,7 @@ import (
 
 	"github.com/moby/patternmatcher"
 
-	"slipway/manifest"
+	"slipway/internal/textfile"
 )
 
 // gitIgnores reads the .gitignore files of a source that has no repository, such as an upload.
@@ -48,7 +48,7 @@ func (g gitIgnores) rulesOf(dir string) []ignoreRule {
 		return rules
 	}
 	text, _ := readFile(filepath.Join(g.root, dir, ".gitignore")) // most directories have none
-	for line := range strings.Lines(strings.TrimPrefix(manifest.Text([]byte(text)), "\uFEFF")) {
+	for line := range strings.Lines(textfile.Decode(text)) {
 		line, negated := strings.CutPrefix(strings.TrimSpace(line), "!")
 		line, ofDirs := strings.CutSuffix(line, "/")
 		if line == "" || line[0] == '#' {

@@ -21,7 +21,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"slipway/api/pattern"
-	"slipway/manifest"
+	"slipway/internal/textfile"
 	"slipway/source/internal/yamlsize"
 )
 
@@ -161,7 +161,7 @@ func (c *converter) open(path string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("read %s: %w", c.short(path), err)
 	}
-	text = manifest.Text([]byte(text))
+	text = textfile.Decode(text)
 	f, doc := file{name: c.short(path)}, yaml.Node{}
 	if yaml.Unmarshal([]byte(text), &doc) == nil && len(doc.Content) > 0 { // else the library says what is wrong
 		f.root = doc.Content[0]

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"slipway/manifest"
+	"slipway/internal/textfile"
 )
 
 const (
@@ -36,7 +36,7 @@ func (d *directory) read(name string) string {
 	}
 	if info, err := fs.Stat(d.files, name); err == nil && info.Mode().IsRegular() && info.Size() <= fileMax {
 		data, _ := fs.ReadFile(d.files, name)
-		text = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "").Replace(manifest.Text(data))
+		text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(textfile.Decode(string(data)))
 	}
 	d.texts[name] = text
 	return text

@@ -11,6 +11,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pattern"
+	"slipway/internal/textfile"
 )
 
 // Dirs returns the directory in which a repository of each format has its templates.
@@ -80,7 +81,7 @@ func add(t *api.Template, dir fs.FS, name string) {
 	case len(text) > fileMax:
 		t.Refusal = path.Base(name) + " is larger than " + api.Bytes(fileMax).String()
 	default:
-		text = strings.ReplaceAll(strings.TrimPrefix(strings.ToValidUTF8(text, "?"), "\uFEFF"), "\r\n", "\n")
+		text = strings.ReplaceAll(strings.ToValidUTF8(textfile.Decode(text), "?"), "\r\n", "\n")
 		t.Files = append(t.Files, api.TemplateFile{Name: path.Base(name), Text: text})
 	}
 }
@@ -104,7 +105,7 @@ func readDokploy(dir fs.FS, e fs.DirEntry) (t api.Template, ok bool) {
 		Tags        []string
 	}
 	text, _ := readFile(dir, e.Name()+"/meta.json") // it need not describe itself
-	_ = json.Unmarshal([]byte(text), &about)
+	_ = json.Unmarshal(textfile.Decode([]byte(text)), &about)
 	t = api.Template{Name: e.Name(), Description: about.Description, Tags: about.Tags}
 	add(&t, dir, e.Name()+"/"+composeFile)
 	add(&t, dir, e.Name()+"/"+settingsFile)

@@ -8,12 +8,11 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
 	"slipway/api"
 	"slipway/api/hostname"
 	"slipway/cmd/slipway/shell"
+	"slipway/internal/textfile"
 )
 
 const (
@@ -158,11 +157,7 @@ func (s CLI) readHosts(ctx context.Context, file string) (text string, err error
 	default:
 		text, err = readHostsFile(file, hostsFileMax)
 	}
-	if err != nil {
-		return "", err
-	}
-	decoded, _, err := transform.String(unicode.BOMOverride(transform.Nop), text)
-	return decoded, err
+	return textfile.Decode(text), err
 }
 
 func readHostsFile(file string, limit int64) (string, error) {

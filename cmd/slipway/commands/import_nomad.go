@@ -100,13 +100,10 @@ func (s CLI) readNomad(ctx context.Context, name string, f nomadFlags) (*nomad.A
 		} else {
 			content, err = textfile.Read(name, nomad.FileMax)
 		}
-		if err == nil {
-			content, err = textfile.Decode(content)
-		}
 		if err != nil {
 			return nil, shell.Usage("read %s: %w", name, err)
 		}
-		files = append(files, nomad.File{Name: name, Text: string(content)})
+		files = append(files, nomad.File{Name: name, Text: string(textfile.Decode(content))})
 	}
 	o.VarFiles = files[1:]
 	return nomad.Read(files[0], o)

@@ -124,11 +124,7 @@ var savedToken = pattern.New(`(?m)^slip_[a-z0-9]+\r?$`)
 
 // tokenIn returns the token that a text is or has. The error does not quote the text, which may be another secret.
 func tokenIn(input string) (string, error) {
-	decoded, err := textfile.Decode([]byte(input))
-	if err != nil {
-		return "", shell.Usage("read the token: %w", err)
-	}
-	text := strings.TrimSpace(string(decoded))
+	text := strings.TrimSpace(textfile.Decode(input))
 	if found := savedToken.FindAllString(text, 2); len(found) == 1 {
 		return strings.TrimSpace(found[0]), nil
 	}

@@ -227,12 +227,8 @@ func (s CLI) setLoginProvider(ctx context.Context, p api.LoginProvider) error {
 	if err != nil {
 		return err
 	}
-	text, err := textfile.Decode([]byte(secret))
-	if err != nil {
-		return shell.Usage("read the client secret: %w", err)
-	}
 	err = s.Step("Setting the provider "+shell.OneLine(p.Issuer), func() (string, error) {
-		p, err = rack.PutLoginProvider(ctx, p, strings.TrimSpace(string(text)))
+		p, err = rack.PutLoginProvider(ctx, p, strings.TrimSpace(textfile.Decode(secret)))
 		return "", err
 	})
 	if err != nil {

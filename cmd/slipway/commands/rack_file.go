@@ -82,7 +82,7 @@ func (s CLI) readRackFile(ctx context.Context, name string) (*settings.File, err
 	if name == "-" {
 		var typed string
 		if typed, err = s.ReadInput(ctx, settings.SizeMax); err == nil {
-			text, err = textfile.Decode([]byte(typed))
+			text = textfile.Decode([]byte(typed))
 		}
 	} else {
 		text, err = shell.ReadText(name)

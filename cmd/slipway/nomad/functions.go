@@ -171,9 +171,7 @@ func (e *evaluator) readBeside(name string) (string, error) {
 		return "", errors.New("it is no file of at most " + FileMax.String())
 	}
 	content, err := root.ReadFile(rel)
-	if err == nil {
-		content, err = textfile.Decode(content)
-	}
+	content = textfile.Decode(content)
 	if err == nil && !utf8.Valid(content) {
 		err = errors.New("it is not UTF-8")
 	}

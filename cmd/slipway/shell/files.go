@@ -14,5 +14,5 @@ func ReadText(name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return textfile.Decode(content)
+	return textfile.Decode(content), nil
 }

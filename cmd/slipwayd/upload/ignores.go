@@ -47,12 +47,10 @@ func checkIgnore(root *os.Root, name string) error {
 		return fmt.Errorf("it is larger than %s; %s", ignoreMax, advice)
 	}
 	text, err := root.ReadFile(name)
-	if err == nil {
-		text, err = textfile.Decode(text)
-	}
 	if err != nil {
 		return err
 	}
+	text = textfile.Decode(text)
 	patterns, err := ignorefile.ReadAll(bytes.NewReader(text))
 	if len(patterns) > patternsMax {
 		return fmt.Errorf("it has more than %d patterns; %s", patternsMax, advice)

@@ -11,8 +11,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"slipway/internal/textfile"
 	"slipway/manifest/lines"
-	"slipway/manifest/values"
 )
 
 // errTooLarge stops the construction of a tree that exceeds a limit.
@@ -52,7 +52,7 @@ func Parse(text string, env map[string]string, r *Report) (root *Node, vars []st
 func (p *parser) parse(text string) *Node {
 	empty := &Node{Kind: Table}
 	if len(text) <= SizeMax {
-		text = values.Text([]byte(text))
+		text = textfile.Decode(text)
 	}
 	switch {
 	case len(text) > SizeMax:

@@ -9,6 +9,7 @@ import (
 
 	"slipway/api"
 	"slipway/internal/engines"
+	"slipway/internal/textfile"
 	"slipway/raftstore/state"
 	"slipway/server/data/helper"
 	"slipway/server/term"
@@ -16,7 +17,7 @@ import (
 
 // Add receives a whole dump, and loads it into a database that keeps serving its clients.
 func (r *Runner) Add(ctx context.Context, record *api.VolumeRecord, author string, dump io.Reader) error {
-	u, _, err := r.receive(withoutBOM(dump))
+	u, _, err := r.receive(textfile.NewReader(dump))
 	if err != nil {
 		return fmt.Errorf("%w; nothing was imported", err)
 	}

@@ -11,10 +11,9 @@ import (
 	"time"
 
 	"filippo.io/age"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
 	"slipway/api"
+	"slipway/internal/textfile"
 	"slipway/raftstore/state"
 	"slipway/server/term"
 )
@@ -63,7 +62,7 @@ const handoverMax = time.Minute
 func (r *Runner) Import(
 	ctx context.Context, app api.AppName, id api.OperationID, dump io.Reader, begin func(size api.Bytes) error,
 ) error {
-	u, size, err := r.receive(withoutBOM(dump))
+	u, size, err := r.receive(textfile.NewReader(dump))
 	if err != nil {
 		return fmt.Errorf("%w; nothing was imported", err)
 	}
@@ -81,11 +80,6 @@ func (r *Runner) Import(
 			func(record *api.VolumeRecord) bool { return record.Importing() && record.Restore.Process == "" })
 	})
 	return nil
-}
-
-// withoutBOM removes a byte order mark, and converts the UTF-16 that Windows PowerShell writes to UTF-8.
-func withoutBOM(dump io.Reader) io.Reader {
-	return transform.NewReader(dump, unicode.BOMOverride(transform.Nop))
 }
 
 // receive stores a dump in the format of a backup, and returns its original size.
