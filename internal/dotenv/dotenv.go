@@ -15,17 +15,15 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
 	"slipway/api/pattern"
+	"slipway/internal/textfile"
 )
 
 // Parse reads a file of variables. The notes are about lines that other tools read differently. Neither notes nor
 // errors contain values.
 func Parse(file string) (env map[string]string, notes []string, err error) {
-	text, err := decode(file)
-	if err != nil {
+	text := decode(file)
+	if err := checkText(text); err != nil {
 		return nil, nil, err
 	}
 	r := &reader{rest: text, env: map[string]string{}}
@@ -43,31 +41,46 @@ func Parse(file string) (env map[string]string, notes []string, err error) {
 	return r.env, r.notes, nil
 }
 
-// decode converts a file to UTF-8 without a byte order mark, with "\n" as line ending.
-func decode(file string) (string, error) {
-	text, _, err := transform.String(unicode.BOMOverride(transform.Nop), file)
-	if err != nil {
-		return "", fmt.Errorf("the file cannot be read as text: %w", err)
+// Skim reads a file that was written for another tool, and reports no mistakes. It skips a line that is not an
+// assignment. If it cannot read a value, it takes the rest of the line as written, so that no name is missed.
+func Skim(file string) map[string]string {
+	r := &reader{rest: decode(file), env: map[string]string{}, lenient: true}
+	for r.rest != "" {
+		_, next, _ := strings.Cut(r.rest, "\n")
+		if r.statement() != nil {
+			r.rest = next
+		}
 	}
-	text = strings.ReplaceAll(text, "\r\n", "\n")
+	return r.env
+}
+
+// decode converts a file to UTF-8 without a byte order mark, with "\n" as line ending.
+func decode(file string) string {
+	text := strings.ReplaceAll(textfile.Decode(file), "\r\n", "\n")
 	if !strings.Contains(text, "\n") {
 		text = strings.ReplaceAll(text, "\r", "\n") // line endings of classic Mac OS
 	}
+	return text
+}
+
+// checkText returns an error if a decoded file is not UTF-8 text.
+func checkText(text string) error {
 	if strings.ContainsRune(text, 0) {
-		return "", errors.New("the file is not text, or is UTF-16 without a byte order mark; save it as UTF-8")
+		return errors.New("the file is not text, or is UTF-16 without a byte order mark; save it as UTF-8")
 	}
 	line := 0
 	for l := range strings.Lines(text) {
 		line++
 		if !utf8.ValidString(l) {
-			return "", fmt.Errorf("line %d is not valid UTF-8; save the file as UTF-8", line)
+			return fmt.Errorf("line %d is not valid UTF-8; save the file as UTF-8", line)
 		}
 	}
-	return text, nil
+	return nil
 }
 
-// reader is the state of one call of Parse.
+// reader is the state of one call of Parse or Skim.
 type reader struct {
+	lenient    bool // an unknown escape stays as it is
 	rest       string
 	line       int // of the last statement
 	env        map[string]string
@@ -93,7 +106,7 @@ func (r *reader) statement() error {
 		r.rest = after
 		return nil
 	}
-	head, _, ok := strings.Cut(line, "=")
+	head, written, ok := strings.Cut(line, "=")
 	words := strings.Fields(head)
 	if len(words) == 2 && words[0] == "export" {
 		words = words[1:]
@@ -103,6 +116,9 @@ func (r *reader) statement() error {
 	}
 	_, r.rest, _ = strings.Cut(r.rest, "=")
 	value, err := r.value()
+	if err != nil {
+		value = strings.TrimSpace(written)
+	}
 	r.env[words[0]] = value
 	return err
 }
@@ -156,9 +172,10 @@ func (r *reader) quoted(text string) (string, error) {
 		case c == '\n':
 			lines++
 		case c == '\\' && quote == '"' && i+1 < len(text):
-			i++
-			known := false
-			if c, known = escapes[text[i]]; !known {
+			if escaped, known := escapes[text[i+1]]; known {
+				c = escaped
+				i++
+			} else if !r.lenient {
 				r.line += lines
 				return "", errors.New(`tools disagree about a backslash in double quotes; write \\ or use single quotes`)
 			}

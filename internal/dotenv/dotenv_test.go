@@ -125,15 +125,33 @@ func TestJoinedFilesWithByteOrderMarks(t *testing.T) {
 	}
 }
 
+func TestSkimReadsPastMistakes(t *testing.T) {
+	for text, want := range map[string]map[string]string{
+		"Copy this file to .env\nA=1":    {"A": "1"},
+		"# caf\xe9\r\nA=1 # why\r\n":     {"A": "1"},
+		`A="App\Models" # a class`:       {"A": `App\Models`},
+		"A=\"open\nSECRET=\"x\"\nB=2":    {"A": `"open`, "SECRET": "x", "B": "2"},
+		"A='it's'\nB='two\nC=lines'\nD=": {"A": "'it's'", "B": "two\nC=lines", "D": ""},
+	} {
+		if got := Skim(text); !cmp.Equal(got, want) {
+			t.Errorf("%q is read as %q, want %q", text, got, want)
+		}
+	}
+}
+
 func FuzzParse(f *testing.F) {
 	for _, text := range []string{"A=1", "export A='b\nc' # d", "A=\"\\n\"", "\ufeffA=1", "\xff\xfeA\x00=\x001\x00",
 		"\xff\xfe\xff\xfe=\x00", "export #="} {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
+		skimmed := Skim(text)
 		env, _, err := Parse(text)
 		if err != nil {
 			return
+		}
+		if !cmp.Equal(env, skimmed) {
+			t.Errorf("%q is read as %q, but skimmed as %q", text, env, skimmed)
 		}
 		if again, _, err := Parse(Format(env)); err != nil || !cmp.Equal(env, again) {
 			t.Errorf("%q is read as %q, and that as %q, %v", text, env, again, err)

@@ -1,22 +1,22 @@
 package detect
 
 import (
+	"maps"
 	"path"
 	"slices"
 	"strings"
 
 	"github.com/moby/patternmatcher"
 	"github.com/moby/patternmatcher/ignorefile"
+
+	"slipway/internal/dotenv"
 )
 
-// assignments returns the variables of a file such as .env.
+// assignments returns the variables of a file such as .env. It leaves out names that a shell would not accept.
 func assignments(text string) map[string]string {
-	out := map[string]string{}
-	const line = `(?m)^[ \t]*(?:export )?([A-Za-z_]\w*)[ \t]*=[ \t]*(?:"([^"\n]*)"|'([^'\n]*)'|([^\s#]?(?:[^\n#]|\S#)*))`
-	for _, found := range compiled(line).FindAllStringSubmatch(text, -1) {
-		out[found[1]] = found[2] + found[3] + strings.TrimSpace(strings.TrimSuffix(found[4], "#"))
-	}
-	return out
+	all := dotenv.Skim(text)
+	maps.DeleteFunc(all, func(name, _ string) bool { return !matches(`^[A-Za-z_]\w*$`, name) })
+	return all
 }
 
 // isPublic reports whether a framework puts a variable into the pages that it builds.
