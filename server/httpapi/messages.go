@@ -176,15 +176,14 @@ func decodeValue(value any, f protoreflect.FieldDescriptor, path []string) (none
 	if value == nil || t == nil {
 		return none, &strict.Error{Path: slices.Clone(path), Problem: "it cannot be null"}
 	}
-	if err := strict.Check(t, value, path...); err != nil {
+	decoded := reflect.New(t)
+	if err := strict.Decode(value, decoded.Interface(), path...); err != nil {
 		return none, err
 	}
 	if document != nil {
 		return protoreflect.ValueOfBytes(pb.Marshal(value)), nil
 	}
-	scalar := reflect.New(t)
-	_ = json.Unmarshal(pb.Marshal(value), scalar.Interface()) // Check has done that too
-	return protoreflect.ValueOf(scalar.Elem().Interface()), nil
+	return protoreflect.ValueOf(decoded.Elem().Interface()), nil
 }
 
 // encodeAnswer returns what an answer is in JSON.

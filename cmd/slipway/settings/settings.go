@@ -55,19 +55,16 @@ func Read(name string, text []byte) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	object, _ := value.(map[string]any) // Check says if it is none
+	object, _ := value.(map[string]any) // Decode says if it is none
 	if version, err := strconv.Atoi(fmt.Sprint(cmp.Or[any](object["version"], 0))); object != nil && err == nil {
 		if err := rackfile.CheckVersion(version); err != nil {
 			return nil, f.fail(f.lines["version"], "%s", err)
 		}
 	}
-	if wrong := strict.Check(reflect.TypeFor[rackfile.File](), value); wrong != nil {
+	if wrong := strict.Decode(value, &f.File); wrong != nil {
 		return nil, f.fail(f.lines[strings.Join(wrong.Path, ".")], "%s", wrong)
 	}
-	if f.File, err = pb.Unmarshal[rackfile.File](pb.Marshal(value)); err == nil {
-		err = rackfile.CheckVersion(f.Version)
-	}
-	return f, err
+	return f, rackfile.CheckVersion(f.Version)
 }
 
 func (f *File) fail(line int, format string, args ...any) error {
