@@ -28,7 +28,7 @@ func TestLoginThroughAProvider(t *testing.T) {
 	need.Time(t)
 	c, i := newCLI(t), issuer.Start(t)
 	login := "login " + c.addr + " --browser --name ann --ca " + c.write("ca.crt", string(c.ca.PEM())) + "/ca.crt"
-	c.says(4, login, "slipway logins provider")
+	c.says(4, login, "slipway rack logins provider")
 	c.must("apps", "create", "hello")
 	if r := c.input(strings.NewReader("\ufeff"+i.ClientSecret+"\r\n"), "logins", "provider", "set", i.Issuer(), "--client-id", i.ClientID,
 		"--scope", "email,groups", "--console", "https://console.test"); !strings.Contains(r.out, "https://console.test/console/login/callback") {
