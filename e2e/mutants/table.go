@@ -87,7 +87,7 @@ var Mutants = []Mutant{
 		during(api.OpRestore)},
 	{"a backup does not wait for its database", rules, aRule, without("OpBackup", "waits", "OpRestart"),
 		during(api.OpRevert)},
-	{"a copy may not return to a draining node", rules, "v.format >= FormatOperations || kind", "kind",
+	{"a copy may not return to a draining node", rules, "!v.older().drainingNodesRefuseUsers() || kind", "kind",
 		Finder{"./server", "TestStories/volume_no_successor.txt"}},
 	{"new timers keep a move waiting", rules, aRule, without("OpTimer", "waits", "OpClaim"),
 		Finder{"./e2e/bubble", "TestWhoWaitsSaysForWhat"}},

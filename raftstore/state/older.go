@@ -8,6 +8,9 @@ import "slipway/api"
 //
 // To change what Apply does, add a method for the newest format at the end. Never change or remove one.
 
+// startingFormat is the format of an empty state. Every log begins with it, and a new rack raises it at once.
+const startingFormat = FormatFirst
+
 // older is a rack's format, as a set of differences from the newest one. Its methods compile to one comparison each.
 type older uint32
 
@@ -103,7 +106,7 @@ func (o older) operationsHaveNoCourse() bool { return o < FormatOperations }
 func (o older) restoresSwitchAtOnce() bool { return o < FormatOperations }
 
 // A restore fails if its node has begun to drain, and only some copies may return to their data on such a node.
-func (o older) drainingNodesLoseData() bool { return o < FormatOperations }
+func (o older) drainingNodesRefuseUsers() bool { return o < FormatOperations }
 
 // No capacity is reserved for data that is on its way to a node, and tasks do not give way to it.
 func (o older) dataReservesNoRoom() bool { return o < FormatOperations }

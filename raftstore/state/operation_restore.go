@@ -256,5 +256,5 @@ func (c *change) useFilled(r *api.VolumeRecord) {
 // keeps reports whether a service can start on data that were loaded on a node. If it drains, they move afterwards.
 func (v *View) keeps(node api.NodeID) bool {
 	n, ok := v.Node(node)
-	return ok && (eligible(n) || !v.older().drainingNodesLoseData() && n.Status == api.NodeReady)
+	return ok && (eligible(n) || !v.older().drainingNodesRefuseUsers() && n.Status == api.NodeReady)
 }

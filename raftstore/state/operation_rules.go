@@ -184,6 +184,6 @@ func (v *View) Returns(home api.ServiceKey, node api.NodeID, kind api.Kind) bool
 		return false
 	}
 	return slices.ContainsFunc(v.RecordedVolumes(home), func(r *api.VolumeRecord) bool {
-		return r.Current.Node == node && (!v.older().drainingNodesLoseData() || kind == api.KindService && r.Returns())
+		return r.Current.Node == node && (!v.older().drainingNodesRefuseUsers() || kind == api.KindService && r.Returns())
 	})
 }

@@ -200,7 +200,7 @@ func decodeView(r io.Reader, formats api.Formats) (*View, error) {
 	}
 	c := &change{}
 	c.beginView(newView(), h.Index, 1)
-	c.rack, c.format = h.Rack, max(h.Format, FormatFirst)
+	c.rack, c.format = h.Rack, max(h.Format, startingFormat)
 	tables := map[string]func(snapshotRecord) error{}
 	for _, t := range c.stored() {
 		tables[t.name] = t.restore

@@ -1,7 +1,8 @@
 package state
 
 // upgradeFrom converts the records that the rack's new format stores differently. It runs inside RaiseFormat, so the
-// order of its steps is part of the log's meaning. A conversion that ordinary commands can do belongs in server/migrate.
+// order of its steps is part of the log's meaning. If ordinary commands can do a conversion, it belongs in
+// server/migrate instead.
 func (c *change) upgradeFrom(from older) {
 	ends := func(difference func(older) bool) bool { return difference(from) && !difference(c.older()) }
 	if ends(older.hostsHaveNoOwner) {

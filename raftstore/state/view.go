@@ -123,7 +123,7 @@ type Assigned = processes.Assigned
 
 // newView returns the view of an empty state.
 func newView() *View {
-	return &View{format: FormatFirst, processes: &processSet{}, pending: &processSet{}, displaced: &processSet{}}
+	return &View{format: startingFormat, processes: &processSet{}, pending: &processSet{}, displaced: &processSet{}}
 }
 
 // Index is the index of the last entry that the view contains.
