@@ -80,7 +80,7 @@ func (s *story) reaches(token, want string, apps ...*api.App) {
 
 // TestTokensFollowApps: a token does not reach the next app with the name of its own, unless it creates that one itself.
 func TestTokensFollowApps(t *testing.T) {
-	s := newStory(t, FormatApart)
+	s := newStory(t, formatApart)
 	s.token("early", "reports")
 	first := s.create("ann", "reports")
 	s.token("old", "reports")
@@ -119,7 +119,7 @@ func TestTokensFollowApps(t *testing.T) {
 
 // TestAnAppWithoutAReleaseHasAHistoryToo: it leaves no record when it is deleted, but its builds leave logs.
 func TestAnAppWithoutAReleaseHasAHistoryToo(t *testing.T) {
-	s := newStory(t, FormatApart)
+	s := newStory(t, formatApart)
 	first := s.create("ann", "reports")
 	s.do("ann", UndeleteApp{App: s.remove("reports")})
 	if back, _ := s.View().App("reports"); !back.NameSince().Equal(first.Created) {
@@ -136,7 +136,7 @@ func TestAnAppWithoutAReleaseHasAHistoryToo(t *testing.T) {
 
 // TestTokensOfAnOlderFormatKeepTheirApps: they go by name until the upgrade is finished, and then keep what they have.
 func TestTokensOfAnOlderFormatKeepTheirApps(t *testing.T) {
-	s := newStory(t, FormatApart-1)
+	s := newStory(t, formatApart-1)
 	first, gone := s.create("ann", "reports"), s.create("ann", "gone")
 	s.token("old", "gone", "reports")
 	s.remove("reports")
@@ -154,7 +154,7 @@ func TestTokensOfAnOlderFormatKeepTheirApps(t *testing.T) {
 			t.Errorf("the snapshot has %s, at which an older server would stop", word)
 		}
 	}
-	s.do("ann", RaiseFormat{To: FormatApart})
+	s.do("ann", RaiseFormat{To: formatApart})
 	s.remove("reports")
 	third := s.create("ann", "reports")
 	s.reaches("old", "yyyn", first, second, gone, third)
@@ -174,7 +174,7 @@ func (s *story) kept(kind string, app api.AppName) (n int) {
 // TestAFloodDisplacesOnlyItsOwnEvents: neither a user nor an app can push other events out of the record, also not by
 // using many names. The record stays bounded, and a restored replica keeps the same.
 func TestAFloodDisplacesOnlyItsOwnEvents(t *testing.T) {
-	s := newStory(t, FormatApart)
+	s := newStory(t, formatApart)
 	s.create("ann", "shop")
 	s.do("ann", LockApp{App: "shop", Locked: true})
 	s.do("node/n1", RegisterNode{Node: api.Node{ID: "n1", Name: "one", BootID: "1", Capacity: api.Amount{CPU: 1, Memory: 1}}})
@@ -219,7 +219,7 @@ func TestAFloodDisplacesOnlyItsOwnEvents(t *testing.T) {
 
 // TestEventsAge: old events go, but a quiet rack keeps its last ones, and one wrong clock removes next to nothing.
 func TestEventsAge(t *testing.T) {
-	s := newStory(t, FormatApart)
+	s := newStory(t, formatApart)
 	s.create("ann", "shop")
 	toggle := func(n int) {
 		for i := range n {
@@ -250,7 +250,7 @@ func TestEventsAge(t *testing.T) {
 // TestPlansKeepToTheAddressesOfANode: a plan from an older view does not overfill a node. Before the format that counts
 // addresses it does, as older servers that apply the same log would.
 func TestPlansKeepToTheAddressesOfANode(t *testing.T) {
-	for format, want := range map[uint32]int{FormatApart - 1: 0, FormatApart: 2} {
+	for format, want := range map[uint32]int{formatApart - 1: 0, formatApart: 2} {
 		s := newStory(t, format)
 		s.do("rack", ConfigureRack{Rack: Rack{Name: "test", Domain: "rack.test", Network: "10.192.0.0/10"}})
 		s.create("ann", "shop")

@@ -62,9 +62,6 @@ func (v *View) DeletedAppsNamed(app api.AppName) iter.Seq[*DeletedApp] {
 // VolumeDir is the directory of an app's volumes on a node.
 func VolumeDir(a *api.App) string { return cmp.Or(a.Volumes, string(a.Name)) }
 
-// PurgesVolumesOnDelete reports whether nodes remove the volumes of a deleted app with its processes.
-func (v *View) PurgesVolumesOnDelete() bool { return v.older().deletionIsFinal() }
-
 // VolumeProcesses returns the processes that record where an app has volumes: the oldest of a service on a node, or, if
 // copies have their own volumes, the oldest of each slot on a node. Once volumes have records, use Volumes.
 func (v *View) VolumeProcesses(app api.AppName) (keepers []*api.Process) {

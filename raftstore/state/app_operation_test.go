@@ -8,7 +8,7 @@ import (
 
 // Servers of version 0.4 apply the same log, and know no rules for renames.
 func TestOlderRacksRefuseNothingNewDuringARename(t *testing.T) {
-	w := newWholeAppIn(t, FormatOperations)
+	w := newWholeAppIn(t, formatOperations)
 	w.must(BeginRename{App: "shop", Rename: api.Rename{To: "store", ID: "OA"}},
 		CreateBuild{Build: api.Build{ID: "B9", App: "shop"}})
 	if a, _ := w.View().App("shop"); a.Operations != nil {
@@ -34,7 +34,7 @@ func TestARenameCannotTakeAnAppFromABuild(t *testing.T) {
 }
 
 func TestThePauseOfAMoveSurvivesTheUpgrade(t *testing.T) {
-	w := newWholeAppIn(t, FormatOperations)
+	w := newWholeAppIn(t, formatOperations)
 	pause := PauseApp{App: "shop", Pause: api.Pause{Page: api.MovingPage}}
 	for i, step := range []struct {
 		cmd    Command

@@ -41,7 +41,7 @@ func TestEventGroupsAreRanked(t *testing.T) {
 // TestEventsOfARevertedEntry: commands that are applied again, because a later one was rejected, count once. Otherwise
 // a replica would later displace other events than one that began with a snapshot.
 func TestEventsOfARevertedEntry(t *testing.T) {
-	s := newStory(t, FormatApart)
+	s := newStory(t, formatApart)
 	s.create("ann", "shop")
 	s.do("ann", CreateBuild{Build: api.Build{ID: "B1", App: "shop"}})
 	note := NoteSession{App: "shop", Object: "p1", What: "terminal in web"}
@@ -73,7 +73,7 @@ func BenchmarkFullAuditLog(b *testing.B) {
 		b.Run(fmt.Sprint(apps, " apps"), func(b *testing.B) {
 			s := New()
 			apply := func(cmd Command) { s.Apply(s.View().Index()+1, Entry{Actor: "ann", Command: cmd}) }
-			apply(RaiseFormat{To: FormatApart})
+			apply(RaiseFormat{To: formatApart})
 			var notes []Command
 			for i := range apps {
 				name := api.AppName(fmt.Sprint("app", i))

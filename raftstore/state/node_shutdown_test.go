@@ -49,7 +49,7 @@ func TestWhenANodeIsStopping(t *testing.T) {
 		"after the stop":    {FormatV05, []Command{stop}, true},
 		"its agent is back": {FormatV05, []Command{stop, register}, false},
 		"its drain ends":    {FormatV05, []Command{stop, UpdateNode{Node: "n1", Draining: new(false)}}, false},
-		"an older format":   {FormatShutdown, []Command{stop}, false},
+		"an older format":   {formatShutdown, []Command{stop}, false},
 	} {
 		s := newStory(t, c.format)
 		for _, cmd := range append([]Command{register}, c.commands...) {

@@ -19,10 +19,10 @@ func (v *View) older() older { return older(v.format) }
 // Before format 3.
 
 // Every app that asks for a host name gets its requests, and nobody checks for conflicts.
-func (o older) hostsHaveNoOwner() bool { return o < FormatHosts }
+func (o older) hostsHaveNoOwner() bool { return o < formatHosts }
 
 // A deleted app cannot be restored, and nodes remove its volumes together with its processes.
-func (o older) deletionIsFinal() bool { return o < FormatUndelete }
+func (o older) deletionIsFinal() bool { return o < formatUndelete }
 
 // Before format 5.
 
@@ -32,7 +32,7 @@ func (o older) timersKeepFutureRuns() bool { return o < formatClocks }
 // Before format 6.
 
 // Two routes count as equal if only their WebSocket timeouts differ.
-func (o older) routesIgnoreWebSocketTimeout() bool { return o < FormatBalancers }
+func (o older) routesIgnoreWebSocketTimeout() bool { return o < formatBalancers }
 
 // Before format 12.
 
@@ -55,35 +55,35 @@ func (o older) restoredRackOwnsBucket() bool { return o < FormatVolumes }
 func (o older) killsHaveNoEvent() bool { return o < FormatVolumes }
 
 // A token reaches any app that has one of its names, including a later app with the same name.
-func (o older) tokensFollowNames() bool { return o < FormatApart }
+func (o older) tokensFollowNames() bool { return o < formatApart }
 
 // A deleted app does not record that another app has used its name since.
-func (o older) successorsLeaveNoMark() bool { return o < FormatApart }
+func (o older) successorsLeaveNoMark() bool { return o < formatApart }
 
 // When the event log is full, the oldest event is dropped, whichever user or app it belongs to.
-func (o older) eventsShareOneRing() bool { return o < FormatApart }
+func (o older) eventsShareOneRing() bool { return o < formatApart }
 
 // A node accepts a process even if it has no free IP address.
-func (o older) addressesAreUncounted() bool { return o < FormatApart }
+func (o older) addressesAreUncounted() bool { return o < formatApart }
 
 // The certificate limit leaves no room for added domains, and orders are not dated for the CA's rate limit.
-func (o older) certificatesAreFew() bool { return o < FormatDomains }
+func (o older) certificatesAreFew() bool { return o < formatDomains }
 
 // The owner of a wildcard has no claim to the host names that it covers.
-func (o older) wildcardsReserveNothing() bool { return o < FormatDomains }
+func (o older) wildcardsReserveNothing() bool { return o < formatDomains }
 
 // The route table lists neither floating addresses nor draining nodes.
-func (o older) routesOmitEdge() bool { return o < FormatEdge }
+func (o older) routesOmitEdge() bool { return o < formatEdge }
 
 // The log cannot store a node's WireGuard key.
-func (o older) nodesHaveNoKeys() bool { return o < FormatEncryption }
+func (o older) nodesHaveNoKeys() bool { return o < formatEncryption }
 
 // The log cannot store a node's ProofHash.
 func (o older) nodesHaveNoProof() bool { return o < formatProofs }
 
 // agentCannotEncrypt reports whether a node was registered by an agent that is too old for WireGuard. The oldest agents
 // report no format at all.
-func agentCannotEncrypt(n *api.Node) bool { return agentLevel(n) < FormatEncryption }
+func agentCannotEncrypt(n *api.Node) bool { return agentLevel(n) < formatEncryption }
 
 // Before format 13.
 
@@ -91,70 +91,70 @@ func agentCannotEncrypt(n *api.Node) bool { return agentLevel(n) < FormatEncrypt
 func (o older) processesShareUsers() bool { return o < formatUsers }
 
 // Commands and stored errors have a message, but no reason.
-func (o older) reasonsAreOmitted() bool { return o < FormatOperations }
+func (o older) reasonsAreOmitted() bool { return o < formatOperations }
 
 // Which operations exclude each other is decided by olderRules, and refusals give different advice.
-func (o older) operationsHaveOwnRules() bool { return o < FormatOperations }
+func (o older) operationsHaveOwnRules() bool { return o < formatOperations }
 
 // Any open deployment and any process other than a copy holds a volume, even a lost one. A volume backup does not.
-func (o older) holdersAreCoarse() bool { return o < FormatOperations }
+func (o older) holdersAreCoarse() bool { return o < formatOperations }
 
 // Restores, upgrades and moves have no Course, and deleting their app does not end them.
-func (o older) operationsHaveNoCourse() bool { return o < FormatOperations }
+func (o older) operationsHaveNoCourse() bool { return o < formatOperations }
 
 // Restored data goes into use as soon as it is loaded, without waiting for the users of the old data.
-func (o older) restoresSwitchAtOnce() bool { return o < FormatOperations }
+func (o older) restoresSwitchAtOnce() bool { return o < formatOperations }
 
 // A restore fails if its node has begun to drain, and only some copies may return to their data on such a node.
-func (o older) drainingNodesRefuseUsers() bool { return o < FormatOperations }
+func (o older) drainingNodesRefuseUsers() bool { return o < formatOperations }
 
 // No capacity is reserved for data that is on its way to a node, and tasks do not give way to it.
-func (o older) dataReservesNoRoom() bool { return o < FormatOperations }
+func (o older) dataReservesNoRoom() bool { return o < formatOperations }
 
 // A volume counts as unused between the end of one copy and the start of its successor.
-func (o older) gapsFreeVolumes() bool { return o < FormatOperations }
+func (o older) gapsFreeVolumes() bool { return o < formatOperations }
 
 // A dump that finishes after its backup was cancelled or deleted is still recorded.
-func (o older) cancelledBackupsResume() bool { return o < FormatOperations }
+func (o older) cancelledBackupsResume() bool { return o < formatOperations }
 
 // An undeleted database keeps the archive failures that its deletion caused.
-func (o older) undeletedArchivesKeepProblems() bool { return o < FormatOperations }
+func (o older) undeletedArchivesKeepProblems() bool { return o < formatOperations }
 
 // Tasks do not wait for their database, and a task that fails because the rack stopped its database uses up a try.
-func (o older) tasksIgnoreDatabases() bool { return o < FormatOperations }
+func (o older) tasksIgnoreDatabases() bool { return o < formatOperations }
 
 // A job records neither the individual tries of its tasks nor the nodes on which they ran.
-func (o older) triesAreUnrecorded() bool { return o < FormatOperations }
+func (o older) triesAreUnrecorded() bool { return o < formatOperations }
 
 // The log cannot store which of its peers a node fails to reach.
-func (o older) pathsAreUnrecorded() bool { return o < FormatOperations }
+func (o older) pathsAreUnrecorded() bool { return o < formatOperations }
 
 // A revert cannot go to a standby that has newer data than the primary.
-func (o older) revertsSkipStandbys() bool { return o < FormatForgotten }
+func (o older) revertsSkipStandbys() bool { return o < formatForgotten }
 
 // A deployment does not back up a volume before it gives the volume to a different image.
 func (o older) deploymentsSkipVolumeBackups() bool { return o < formatWayBack }
 
 // The rack forgets its old domain when a server is configured with a new one.
-func (o older) formerDomainsAreDropped() bool { return o < FormatHeld }
+func (o older) formerDomainsAreDropped() bool { return o < formatHeld }
 
 // A person who matches several login rules gets only the highest role.
-func (o older) tokensHaveOneRole() bool { return o < FormatCompany }
+func (o older) tokensHaveOneRole() bool { return o < formatCompany }
 
 // Removing a person neither revokes the other tokens that they know nor withdraws their proposals and approvals.
-func (o older) removalLeavesTokens() bool { return o < FormatCompany }
+func (o older) removalLeavesTokens() bool { return o < formatCompany }
 
 // A git connection does not remember the last commit that was deployed or rejected.
-func (o older) commitsNeverSettle() bool { return o < FormatCompany }
+func (o older) commitsNeverSettle() bool { return o < formatCompany }
 
 // Previews are not deleted to make room in a team's quota.
-func (o older) previewsNeverYield() bool { return o < FormatCompany }
+func (o older) previewsNeverYield() bool { return o < formatCompany }
 
 // A preview needs no login once its app has stopped making previews.
-func (o older) orphanedPreviewsArePublic() bool { return o < FormatCompany }
+func (o older) orphanedPreviewsArePublic() bool { return o < formatCompany }
 
 // A pipeline's wait gate only counts time, whether or not any copy is ready.
-func (o older) waitGateIgnoresCopies() bool { return o < FormatCompany }
+func (o older) waitGateIgnoresCopies() bool { return o < formatCompany }
 
 // Before format 14.
 

@@ -27,7 +27,7 @@ func TestEveryKindHasARule(t *testing.T) {
 
 // TestOlderRacksSwitchAtOnce: servers before format 13 do, and all must come to the same state.
 func TestOlderRacksSwitchAtOnce(t *testing.T) {
-	for format, generation := range map[uint32]int32{FormatVolumes: 2, FormatOperations: 1} {
+	for format, generation := range map[uint32]int32{FormatVolumes: 2, formatOperations: 1} {
 		w := newWholeAppIn(t, format)
 		w.backUp("K1", api.BackupProved)
 		w.must(CreateProcess{Process: api.Process{ID: "prun", App: "shop", Service: "web", Kind: api.KindRun, Release: "R1"}},
@@ -35,7 +35,7 @@ func TestOlderRacksSwitchAtOnce(t *testing.T) {
 			BeginFileRestore{App: "shop", From: "shop", Volume: "VWEB", Backup: "K1web", Suffix: "b"},
 			StartFileRestore{App: "shop", Volume: "VWEB", Into: "shop@b", Node: "n1"},
 			EndFileRestore{App: "shop", Volume: "VWEB", Into: "shop@b"})
-		if r := w.record("VWEB"); r.Current.Number != generation || (r.Restore.Course == nil) != (format < FormatOperations) {
+		if r := w.record("VWEB"); r.Current.Number != generation || (r.Restore.Course == nil) != (format < formatOperations) {
 			t.Errorf("format %d: %+v, %+v", format, r, r.Restore)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 func TestAPreviewIsReadyOnlyWithoutItsUnmaskedData(t *testing.T) {
-	s := newShopOf(t, FormatApart, api.App{Name: "shop",
+	s := newShopOf(t, formatApart, api.App{Name: "shop",
 		Preview: &api.PreviewOf{App: "production", Pull: 1, Stage: api.PreviewUnmasked}})
 	old := s.start(database, 1, "n1")
 	s.backUp("K1", "preview:hook", "")

@@ -20,7 +20,7 @@ func TestARevertGoesToTheNewestStandby(t *testing.T) {
 	}
 	s.refuses(revert, "no older generation 3")
 
-	s.must(RaiseFormat{To: FormatForgotten})
+	s.must(RaiseFormat{To: formatForgotten})
 	s.refuses(RevertVolume{App: "shop", Volume: revert.Volume, Generation: 2}, "no older generation 2")
 	s.must(revert)
 	r := s.record(database)
@@ -40,7 +40,7 @@ func TestARevertGoesToTheNewestStandby(t *testing.T) {
 
 func TestTheAdviceForALostPrimaryKeepsTheNewestData(t *testing.T) {
 	s := durable(t)
-	s.must(RaiseFormat{To: FormatForgotten}, SetNodeStatus{Node: "n1", Status: api.NodeDown})
+	s.must(RaiseFormat{To: formatForgotten}, SetNodeStatus{Node: "n1", Status: api.NodeDown})
 	s.must(BeginSwitch{Database: s.database()})
 	s.must(NoteStandby{Database: s.database(), Standby: 2, Problem: api.ProblemNewest})
 	want := []string{"slipway backups undo db --generation 2 -a shop"}

@@ -42,7 +42,7 @@ func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, er
 		app = &api.App{}
 	}
 	a := api.Assignment{
-		Purge: app.Deleting && v.PurgesVolumesOnDelete(), Volumes: app.Volumes, Process: p.ID, App: p.App, Service: p.Service,
+		Volumes: app.Volumes, Process: p.ID, App: p.App, Service: p.Service,
 		Kind: p.Kind, Slot: p.Slot, Release: p.Release,
 		Attempt: p.Attempt, Desired: p.Desired, Ask: p.Ask, Grant: p.Grant, Run: p.Run,
 		NoMail: app.BlocksMail() || p.Rehearses() != "", Exclusive: v.Exclusive(p), Replicated: replicated(v, p),

@@ -43,7 +43,6 @@ type templateKey struct {
 	ask      api.Amount
 	job      api.JobID
 	override *api.ScaleOverride
-	purge    bool
 	volumes  string
 	links    resolve.Version
 	team     api.TeamName
@@ -119,7 +118,7 @@ func (d *assignmentCache) keptTemplate(v *state.View, p *api.Process, open secre
 		at.override = service.Override
 	}
 	if app, ok := v.App(p.App); ok {
-		at.purge, at.volumes = app.Deleting && v.PurgesVolumesOnDelete(), app.Volumes
+		at.volumes = app.Volumes
 		at.team, at.users = app.Team, v.UserNamespaces()
 		at.links = resolve.VersionOf(v, app, p.Release)
 	}
