@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"slipway/cmd/slipway/shell"
+	"slipway/internal/flaghelp"
 )
 
 // wrapLeast is the narrowest terminal on which there is room for the text of a flag beside its name.
@@ -112,6 +113,7 @@ func commandList(c *cobra.Command, group string) string {
 
 // flagList lists flags. On a terminal, their texts are wrapped.
 func flagList(s *shell.Shell, flags *pflag.FlagSet) string {
+	flaghelp.PlainSwitches(flags)
 	if f := shell.Terminal(s.Out); f != nil {
 		if columns := int(shell.TerminalSize(f).Cols); columns >= wrapLeast {
 			return flags.FlagUsagesWrapped(columns)

@@ -76,6 +76,14 @@ func example(t *testing.T, c *cobra.Command, line string) {
 	}
 }
 
+func TestHelpShowsSwitchesWithoutValues(t *testing.T) {
+	for _, line := range []string{"deploy --help", "help rollback", "help --all"} {
+		if r := offline(t, line); !strings.Contains(r.out, " --json ") || strings.Contains(r.out, "true|false") {
+			t.Errorf("slipway %s: %+v", line, r)
+		}
+	}
+}
+
 // Where the help has headings, every command is under one, and every heading lists only commands that exist.
 func TestTopics(t *testing.T) {
 	allCommands(rootCommand(shell.New(nil, nil, nil, nil)), func(parent *cobra.Command) {

@@ -17,6 +17,7 @@ import (
 	_ "slipway/cmd/slipwayd/buffers" // for gRPC
 	"slipway/cmd/slipwayd/check"
 	"slipway/cmd/slipwayd/upload"
+	"slipway/internal/flaghelp"
 	"slipway/internal/writebehind"
 	"slipway/server"
 )
@@ -93,6 +94,12 @@ func rootCommand() *cobra.Command {
 			Run: func(cmd *cobra.Command, _ []string) { fmt.Fprintln(cmd.OutOrStdout(), version) },
 		},
 	)
+	help := root.HelpFunc()
+	root.SetHelpFunc(func(c *cobra.Command, args []string) {
+		flaghelp.PlainSwitches(c.LocalFlags())
+		flaghelp.PlainSwitches(c.InheritedFlags())
+		help(c, args)
+	})
 	return root
 }
 
