@@ -65,7 +65,11 @@ func example(t *testing.T, c *cobra.Command, line string) {
 		t.Errorf("%s: example %q: %v", c.CommandPath(), line, err)
 		return
 	}
-	if !strings.HasPrefix(found.CommandPath(), c.CommandPath()) && c.Name() != "promote" {
+	listed := c.CommandPath()
+	if other := shell.OtherWay(c); other != "" {
+		listed = "slipway " + strings.TrimSuffix(other, " --all")
+	}
+	if !strings.HasPrefix(found.CommandPath(), listed) || shell.OtherWay(found) != "" {
 		t.Errorf("%s: example %q is about %s", c.CommandPath(), line, found.CommandPath())
 	}
 	if err := found.ParseFlags(rest); err != nil {

@@ -35,10 +35,8 @@ func (s CLI) appsCommand() *cobra.Command {
 			Run: s.withApp(s.appInfo),
 		}),
 		s.deleteAppCommand(), s.undeleteAppCommand(),
-		shell.SameAs("volumes sizes", withExamples(s.appVolumesCommand(), "volumes sizes", "apps volumes")),
+		shell.SameAs("volumes sizes", s.appVolumesCommand()),
 		s.stopAppCommand(), s.startAppCommand(), s.renameAppCommand(),
-		shell.SameAs("backups create", s.backupAppCommand()), shell.SameAs("backups", s.appBackupsCommand()),
-		shell.SameAs("backups restore --all", s.restoreAppCommand()),
 		s.NewCommand(shell.Command{
 			Use: "cancel [NAME]", Names: shell.AppNames, Short: "Cancel the deployment in progress",
 			Example: "  slipway apps cancel hello",
@@ -70,6 +68,7 @@ func (s CLI) appsCommand() *cobra.Command {
 		s.exportAppCommand(), s.importAppCommand(),
 	)
 	c.AddCommand(s.cloneCommand(), s.setAppCommand())
+	c.AddCommand(s.appBackupAliases()...)
 	return c
 }
 
@@ -77,28 +76,7 @@ func (s CLI) appsCommand() *cobra.Command {
 func (s CLI) withApp(
 	do func(context.Context, *client.Client, api.AppName) error,
 ) func(context.Context, []string) error {
-	return func(ctx context.Context, args []string) error {
-		if err := s.setAppFromArgs(args); err != nil {
-			return err
-		}
-		rack, app, err := s.Open(ctx)
-		if err != nil {
-			return err
-		}
-		return do(ctx, rack, app)
-	}
-}
-
-// setAppFromArgs uses the argument, if there is one, as the name of the app.
-func (s CLI) setAppFromArgs(args []string) error {
-	if len(args) == 0 {
-		return nil
-	}
-	if s.AppFlag != "" && s.AppFlag != args[0] {
-		return shell.Usage("you named two apps: %q and -a %q", args[0], s.AppFlag)
-	}
-	s.AppFlag = args[0]
-	return nil
+	return s.OnNamedApp(func(ctx context.Context, c shell.Call) error { return do(ctx, c.Rack, c.App) })
 }
 
 func (s CLI) listApps(ctx context.Context) error {

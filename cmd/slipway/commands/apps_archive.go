@@ -93,7 +93,7 @@ func (s CLI) importAppCommand() *cobra.Command {
 			"as this command, but asks for confirmation first.",
 		Example: "  slipway apps import -f shop.tgz\n  slipway apps import store < shop.tgz",
 		Run: func(ctx context.Context, args []string) error {
-			if err := s.setAppFromArgs(args); err != nil {
+			if err := s.NameApp(args); err != nil {
 				return err
 			}
 			return s.importApp(ctx, file, f)

@@ -6,29 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spf13/cobra"
-
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
 	"slipway/internal/engines"
 )
-
-func (s CLI) backupAppCommand() *cobra.Command {
-	name := ""
-	c := s.NewCommand(shell.Command{
-		Use: "backup [NAME]", Names: shell.AppNames, Short: "Back up an app's databases and volumes together",
-		Long: "Back up all of an app's databases and volumes now, as a single backup. The rack\n" +
-			"tests each part by restoring it, and keeps the seven newest backups. The backup\n" +
-			"continues even if you press Ctrl-C.",
-		Example: "  slipway apps backup shop --name before-import", Args: shell.Between(0, 1),
-		Run: s.withApp(func(ctx context.Context, rack *client.Client, app api.AppName) error {
-			return s.createAppBackup(ctx, rack, app, name)
-		}),
-	})
-	c.Flags().StringVar(&name, "name", "", "a name for the backup")
-	return c
-}
 
 func (s CLI) createAppBackup(ctx context.Context, rack *client.Client, app api.AppName, name string) error {
 	b, err := s.backUpApp(ctx, rack, app, api.BackupSet{Name: name})
@@ -130,38 +112,9 @@ func (s CLI) noteLeftOut(ctx context.Context, rack *client.Client, app api.AppNa
 	}
 }
 
-func (s CLI) appBackupsCommand() *cobra.Command {
-	c := s.NewCommand(shell.Command{
-		Use: "backups [NAME]", Names: shell.AppNames, Short: "List whole-app backups", Args: shell.Between(0, 1),
-		Long: "List the backups that `slipway apps backup` and `slipway apps restore` have\n" +
-			"created, newest first.",
-		Example: "  slipway apps backups -a shop", Run: s.withApp(s.listAppBackups),
-	})
-	c.AddCommand(s.NewCommand(shell.Command{
-		Use: "remove BACKUP", Short: "Remove a whole-app backup", Args: shell.Between(1, 1),
-		Loss: s.appBackupLoss,
-		Long: "Delete a whole-app backup and all its parts, including the copies in the rack's\n" +
-			"bucket. BACKUP is the backup's ID or name.",
-		Example: "  slipway apps backups remove before-import -a shop",
-		Run:     s.OnApp(s.deleteAppBackup),
-	}))
-	return c
-}
-
-func (s CLI) deleteAppBackup(ctx context.Context, c shell.Call) error {
-	return s.Step("Deleting backup "+shell.OneLine(c.Args[0]), func() (string, error) {
-		return "", c.Rack.DeleteAppBackup(ctx, c.App, c.Args[0])
-	})
-}
-
-func (s CLI) listAppBackups(ctx context.Context, rack *client.Client, app api.AppName) error {
-	all, err := rack.AppBackups(ctx, app)
-	return s.printAppBackups(all, err)
-}
-
-func (s CLI) printAppBackups(all []api.AppBackup, err error) error {
+func (s CLI) printAppBackups(all []api.AppBackup) error {
 	head := []string{"ID", "NAME", "STATUS", "CREATED", "RELEASE", "PARTS"}
-	return shell.List(s.Shell, all, err, head, func(b api.AppBackup) []string {
+	return shell.List(s.Shell, all, nil, head, func(b api.AppBackup) []string {
 		name := b.Name
 		switch {
 		case b.Before != "":

@@ -12,34 +12,33 @@ import (
 	"slipway/cmd/slipway/shell"
 )
 
+const backupsHelp = "List the backups of the app's databases, of its volumes and of the whole app,\n" +
+	"and the period in which each database can be restored to any second.\n\n" +
+	"The rack backs up every database and volume each night, and tests each backup\n" +
+	"by restoring it. A backup that passes this test is called proved. To back up\n" +
+	"the rack itself, use `slipway rack backup`."
+
 func (s CLI) backupsCommand() *cobra.Command {
-	const long = "List the backups of the app's databases, of its volumes and of the whole app,\n" +
-		"and the period in which each database can be restored to any second.\n\n" +
-		"The rack backs up every database and volume each night, and tests each backup\n" +
-		"by restoring it. A backup that passes this test is called proved. To back up\n" +
-		"the rack itself, use `slipway rack backup`."
 	c := s.NewCommand(shell.Command{
-		Use: "backups", Short: "Back up and restore databases, volumes and whole apps", Long: long,
+		Use: "backups", Short: "Back up and restore databases, volumes and whole apps", Long: backupsHelp,
 		Example: "  slipway backups\n  slipway backups create\n  slipway backups restore database --at \"10m ago\"\n" +
 			"  slipway backups undo database",
-		Run: s.OnApp(s.listBackups),
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error { return s.listBackups(ctx, c, anyKind) }),
 	})
 	c.AddCommand(
-		s.NewCommand(shell.Command{
-			Use: "list [NAME]", Short: "List backups, and how far back you can restore", Args: shell.Between(0, 1),
-			Long:    long + "\n\nNAME limits the list to one database, or to the volumes of one service.",
-			Example: "  slipway backups list\n  slipway backups list database", Run: s.OnApp(s.listBackups),
-		}),
-		s.NewCommand(shell.Command{
-			Use: "remove BACKUP", Short: "Remove a backup", Args: shell.Between(1, 1), Loss: s.anyBackupLoss,
-			Long: "Delete a backup. BACKUP is its ID, or the name of a backup of the whole app,\n" +
-				"which is deleted with all its parts. A volume backup's disk space is freed a\n" +
-				"few hours later. The rack also deletes the oldest backups automatically.",
-			Example: "  slipway backups remove KABCDEFGHIJ", Run: s.OnApp(s.deleteBackup),
-		}),
-		s.createBackupCommand(), s.restoreBackupCommand(), s.undoCommand(), s.getBackupCommand(), s.tryBackupCommand(),
+		s.listBackupsCommand(anyKind), s.removeBackupCommand(anyKind), s.createBackupCommand(anyKind),
+		s.restoreBackupCommand(anyKind), s.undoCommand(anyKind), s.getBackupCommand(), s.tryBackupCommand(),
 	)
 	return c
+}
+
+func (s CLI) listBackupsCommand(only targetKind) *cobra.Command {
+	return s.NewCommand(shell.Command{
+		Use: "list [NAME]", Short: "List backups, and how far back you can restore", Args: shell.Between(0, 1),
+		Long:    backupsHelp + "\n\nNAME limits the list to one database, or to the volumes of one service.",
+		Example: "  slipway backups list\n  slipway backups list database",
+		Run:     s.OnApp(func(ctx context.Context, c shell.Call) error { return s.listBackups(ctx, c, only) }),
+	})
 }
 
 // backupList is the JSON output of `slipway backups`.
@@ -56,7 +55,7 @@ type restoreWindow struct {
 	api.Window
 }
 
-func (s CLI) listBackups(ctx context.Context, c shell.Call) error {
+func (s CLI) listBackups(ctx context.Context, c shell.Call, only targetKind) error {
 	data, err := loadAppData(ctx, c.Rack, c.App)
 	if err == nil && len(c.Args) > 0 {
 		data, err = data.only(c.Args[0])
@@ -67,6 +66,14 @@ func (s CLI) listBackups(ctx context.Context, c shell.Call) error {
 	list := backupList{
 		Databases: append([]api.Backup{}, data.backups...), Volumes: backupsOfVolumes(data.volumes),
 		App: append([]api.AppBackup{}, data.whole...),
+	}
+	switch only {
+	case oneDatabase:
+		return s.printBackups(list.Databases)
+	case serviceVolumes:
+		return s.printVolumeBackups(list.Volumes)
+	case wholeApp:
+		return s.printAppBackups(list.App)
 	}
 	if list.Windows, err = restoreWindows(ctx, c, data.databases); err != nil {
 		return err
@@ -100,9 +107,9 @@ func (s CLI) printBackupList(app api.AppName, list *backupList) error {
 		print func() error
 	}{
 		{"Restore to any second:", len(list.Windows), func() error { return s.printWindows(list.Windows) }},
-		{"Databases:", len(list.Databases), func() error { return s.printBackups(list.Databases, nil) }},
+		{"Databases:", len(list.Databases), func() error { return s.printBackups(list.Databases) }},
 		{"Volumes:", len(list.Volumes), func() error { return s.printVolumeBackups(list.Volumes) }},
-		{"Whole app:", len(list.App), func() error { return s.printAppBackups(list.App, nil) }},
+		{"Whole app:", len(list.App), func() error { return s.printAppBackups(list.App) }},
 	} {
 		if section.rows == 0 {
 			continue
@@ -125,7 +132,7 @@ func (s CLI) printWindows(all []restoreWindow) error {
 	})
 }
 
-func (s CLI) createBackupCommand() *cobra.Command {
+func (s CLI) createBackupCommand(only targetKind) *cobra.Command {
 	var said kindFlags
 	name, base := "", false
 	var c *cobra.Command
@@ -134,11 +141,8 @@ func (s CLI) createBackupCommand() *cobra.Command {
 		Args: shell.Between(0, 1), Long: createBackupHelp,
 		Example: "  slipway backups create --name before-import\n  slipway backups create database\n" +
 			"  slipway backups create web",
-		Run: s.OnApp(func(ctx context.Context, call shell.Call) (err error) {
-			found := target{kind: wholeApp}
-			if len(call.Args) > 0 {
-				found, err = findTarget(ctx, call.Rack, call.App, call.Args[0], said)
-			}
+		Run: s.OnApp(func(ctx context.Context, call shell.Call) error {
+			found, err := findBackupTarget(ctx, call, only, said)
 			if err == nil {
 				err = found.checkFlags(c)
 			}
@@ -153,10 +157,35 @@ func (s CLI) createBackupCommand() *cobra.Command {
 			return s.createAppBackup(ctx, call.Rack, call.App, name)
 		}),
 	})
-	said.add(c)
-	c.Flags().StringVar(&name, "name", "", "a name for a backup of the whole app")
-	c.Flags().BoolVar(&base, "base", false, "take a database's base backup for point-in-time restores instead")
+	if only == anyKind {
+		said.add(c)
+	}
+	if only.includes(wholeApp) {
+		c.Flags().StringVar(&name, "name", "", "a name for a backup of the whole app")
+	}
+	if only.includes(oneDatabase) {
+		c.Flags().BoolVar(&base, "base", false, "take a database's base backup for point-in-time restores instead")
+	}
 	return c
+}
+
+// findBackupTarget returns the data that the command line asks to back up.
+func findBackupTarget(ctx context.Context, c shell.Call, only targetKind, said kindFlags) (target, error) {
+	switch {
+	case only == oneDatabase:
+		return target{kind: only, name: c.Args[0]}, nil
+	case only == serviceVolumes:
+		volumes, err := namedVolumes(ctx, c)
+		if len(c.Args) == 0 {
+			volumes = keep(volumes, func(v api.VolumeStatus) bool {
+				return v.Resource == "" && !v.PerNode && len(v.Current.Used) > 0
+			})
+		}
+		return target{kind: only, volumes: volumes}, err
+	case len(c.Args) == 0:
+		return target{kind: wholeApp}, nil
+	}
+	return findTarget(ctx, c.Rack, c.App, c.Args[0], said)
 }
 
 const createBackupHelp = "Back up now, in addition to the nightly backups. NAME is a database, a bucket,\n" +
@@ -166,54 +195,6 @@ const createBackupHelp = "Back up now, in addition to the nightly backups. NAME 
 	"A service is frozen briefly, so that all its files are captured at the same\n" +
 	"moment. The rack tests each backup by restoring it next to the live data. The\n" +
 	"backup continues even if you press Ctrl-C."
-
-// ownerOfBackup returns what the backup with an ID or name belongs to.
-func (s CLI) ownerOfBackup(ctx context.Context, called string) (target, error) {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return target{}, err
-	}
-	data, err := loadAppData(ctx, rack, app)
-	if err != nil {
-		return target{}, err
-	}
-	switch owners := data.ownersOf(called); len(owners) {
-	case 0:
-		return target{}, api.NotFoundSee("backup", called, nil, "slipway backups -a "+string(app))
-	case 1:
-		return owners[0], nil
-	}
-	return target{}, api.Errorf(api.CodeConflict,
-		"%s is the ID of one backup and the name of another; remove that one by its ID, see: slipway backups -a %s",
-		called, app)
-}
-
-func (s CLI) anyBackupLoss(ctx context.Context, args []string) (string, error) {
-	switch owner, err := s.ownerOfBackup(ctx, args[0]); {
-	case err != nil:
-		return "", err
-	case owner.kind == oneDatabase:
-		return s.resourceBackupLoss(ctx, args)
-	case owner.kind == serviceVolumes:
-		return s.volumeBackupLoss(ctx, args)
-	}
-	return s.appBackupLoss(ctx, args)
-}
-
-func (s CLI) deleteBackup(ctx context.Context, c shell.Call) error {
-	switch owner, err := s.ownerOfBackup(ctx, c.Args[0]); {
-	case err != nil:
-		return err
-	case owner.kind == oneDatabase:
-		return s.deleteResourceBackup(ctx, c)
-	case owner.kind == serviceVolumes:
-		return s.deleteVolumeBackup(ctx, c.Args)
-	}
-	if err := s.deleteAppBackup(ctx, c); err != nil {
-		return err
-	}
-	return s.Print(map[string]any{"id": c.Args[0], "deleted": true}, shell.Nothing)
-}
 
 // askWhich is the error for a command that would otherwise have to guess which data to replace.
 func askWhich(ctx context.Context, c shell.Call, verb string) error {

@@ -11,32 +11,36 @@ import (
 	"slipway/cmd/slipway/shell"
 )
 
-// restoreFlags are the flags of the commands that restore.
+// restoreFlags are the flags of `slipway backups restore`.
 type restoreFlags struct {
 	yes, noBackup bool
 	point         pointFlags
 	to            string
 	from, path    string
+	moment        *api.When // what point asks for; nil for a backup
 }
 
-func (f *restoreFlags) addForDatabases(c *cobra.Command) {
-	c.Flags().StringVar(&f.point.at, "at", "",
-		"restore a database to this time; in UTC, unless it ends with a zone such as +02:00")
-	c.Flags().StringVar(&f.point.release, "before-release", "",
-		"restore a database to the moment before this release and its migrations")
-	c.Flags().BoolVar(&f.point.latest, "latest", false, "restore a database to the latest moment in its archive")
-	c.Flags().StringVar(&f.to, "to", "", "restore into this database instead")
+func (f *restoreFlags) add(c *cobra.Command, only targetKind) {
+	c.Flags().BoolVar(&f.noBackup, "no-backup", false, "do not back up the current data first")
+	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation")
+	if only.includes(oneDatabase) {
+		c.Flags().StringVar(&f.point.at, "at", "",
+			"restore a database to this time; in UTC, unless it ends with a zone such as +02:00")
+		c.Flags().StringVar(&f.point.release, "before-release", "",
+			"restore a database to the moment before this release and its migrations")
+		c.Flags().BoolVar(&f.point.latest, "latest", false, "restore a database to the latest moment in its archive")
+		c.Flags().StringVar(&f.to, "to", "", "restore into this database instead")
+	}
+	if only.includes(serviceVolumes) {
+		c.Flags().StringVar(&f.path, "path", "", "restore only this file or directory of a volume")
+		c.Flags().StringVar(&f.from, "from", "", "app that the volume backup belongs to (default: this app)")
+	}
 }
 
-func (f *restoreFlags) addForVolumes(c *cobra.Command) {
-	c.Flags().StringVar(&f.path, "path", "", "restore only this file or directory of a volume")
-	c.Flags().StringVar(&f.from, "from", "", "app that the volume backup belongs to (default: this app)")
-}
-
-func (s CLI) restoreBackupCommand() *cobra.Command {
+func (s CLI) restoreBackupCommand(only targetKind) *cobra.Command {
 	var f restoreFlags
 	var said kindFlags
-	all := false
+	all := only == wholeApp
 	var c *cobra.Command
 	c = s.NewCommand(shell.Command{
 		Use: "restore NAME|--all [BACKUP]", Short: "Restore a database, a service's volumes or the whole app",
@@ -45,23 +49,37 @@ func (s CLI) restoreBackupCommand() *cobra.Command {
 			"  slipway backups restore database --before-release v41\n" +
 			"  slipway backups restore web KABCDEFGHIJ --path /data/logo.png\n" +
 			"  slipway backups restore --all before-import",
+		Check: func(_ context.Context, args []string) (err error) {
+			switch {
+			case slices.Contains(args, ""):
+				return shell.Usage("an argument is empty; to restore the newest backup, leave BACKUP out")
+			case all && len(args) > 1:
+				return shell.Usage("--all restores the whole app, so its only argument is a backup; got %q", args)
+			case len(args) > 0:
+				f.moment, err = f.point.moment(s.Now(), args[1:], c.Flags().Changed)
+			}
+			return err
+		},
 		Run: s.OnApp(func(ctx context.Context, call shell.Call) error {
-			found, err := findRestoreTarget(ctx, call, all, api.AppName(f.from), said)
+			kind := only
+			if all {
+				kind = wholeApp
+			}
+			found, err := findRestoreTarget(ctx, call, kind, api.AppName(f.from), said)
 			if err == nil {
 				err = found.checkFlags(c)
 			}
 			if err != nil {
 				return err
 			}
-			return s.restoreTarget(ctx, call, found, f, c.Flags().Changed)
+			return s.restoreTarget(ctx, call, found, f)
 		}),
 	})
-	f.addForDatabases(c)
-	f.addForVolumes(c)
-	said.add(c)
-	c.Flags().BoolVar(&all, "all", false, "restore all of the app's databases and volumes together")
-	c.Flags().BoolVar(&f.noBackup, "no-backup", false, "do not back up the current data first")
-	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation")
+	f.add(c, only)
+	if only == anyKind {
+		said.add(c)
+		c.Flags().BoolVar(&all, "all", false, "restore all of the app's databases and volumes together")
+	}
 	return c
 }
 
@@ -87,15 +105,13 @@ const restoreBackupHelp = "Replace data with a backup. NAME is a database, a buc
 
 // findRestoreTarget returns the data that the command line names. from is the value of --from.
 func findRestoreTarget(
-	ctx context.Context, c shell.Call, all bool, from api.AppName, said kindFlags,
+	ctx context.Context, c shell.Call, only targetKind, from api.AppName, said kindFlags,
 ) (target, error) {
 	switch {
-	case slices.Contains(c.Args, ""):
-		return target{}, shell.Usage("an argument is empty; to restore the newest backup, leave BACKUP out")
-	case all && len(c.Args) > 1:
-		return target{}, shell.Usage("--all restores the whole app, so its only argument is a backup; got %q", c.Args)
-	case all:
-		return target{kind: wholeApp}, nil
+	case only == wholeApp:
+		return target{kind: only}, nil
+	case only != anyKind:
+		return target{kind: only, name: c.Args[0]}, nil
 	case len(c.Args) == 0:
 		return target{}, askWhich(ctx, c, "restore")
 	case namesProcess(c.Args): // the rescue itself says what to do if the service has no volumes yet
@@ -104,19 +120,13 @@ func findRestoreTarget(
 	return findTarget(ctx, c.Rack, cmp.Or(from, c.App), c.Args[0], said)
 }
 
-func (s CLI) restoreTarget(
-	ctx context.Context, c shell.Call, t target, f restoreFlags, changed func(flag string) bool,
-) error {
+func (s CLI) restoreTarget(ctx context.Context, c shell.Call, t target, f restoreFlags) error {
 	if t.kind == wholeApp {
 		return s.askAndRestoreApp(ctx, c.Rack, c.App, shell.First(c.Args), f)
 	}
 	args := slices.Concat([]string{t.name}, c.Args[1:])
 	if t.kind == serviceVolumes {
-		return (&volumeRestore{s, f}).run(ctx, args)
+		return (&volumeRestore{s, f}).run(ctx, c.Rack, c.App, args)
 	}
-	moment, err := f.point.moment(s.Now(), args[1:], changed)
-	if err != nil {
-		return err
-	}
-	return s.restoreResource(ctx, args, moment, f)
+	return s.restoreResource(ctx, c.Rack, c.App, args, f)
 }

@@ -15,10 +15,14 @@ import (
 type targetKind string
 
 const (
+	anyKind        targetKind = "" // the arguments decide
 	oneDatabase    targetKind = "a database"
 	serviceVolumes targetKind = "volumes"
 	wholeApp       targetKind = "the whole app"
 )
+
+// includes reports whether a command that is limited to k works on a kind of data.
+func (k targetKind) includes(kind targetKind) bool { return k == anyKind || k == kind }
 
 // target is the data that a subcommand of `slipway backups` works on.
 type target struct {
@@ -153,7 +157,7 @@ func (d appData) ownersOf(backup string) (owners []target) {
 	}
 	for _, v := range d.volumes {
 		if v.Backup(api.BackupID(backup)) != nil {
-			owners = append(owners, target{kind: serviceVolumes, name: usersOf(&v)[0]})
+			owners = append(owners, target{kind: serviceVolumes, name: usersOf(&v)[0], volumes: []api.VolumeStatus{v}})
 		}
 	}
 	named := func(b api.AppBackup) bool { return string(b.ID) == backup || b.Name == backup }

@@ -11,24 +11,23 @@ import (
 	"slipway/cmd/slipway/shell"
 )
 
-func (s CLI) undoCommand() *cobra.Command {
+func (s CLI) undoCommand(only targetKind) *cobra.Command {
 	all, yes, generation := false, false, int32(0)
 	c := s.NewCommand(shell.Command{
 		Use: "undo NAME...|--all", Short: "Undo a restore, an upgrade or a give-up", Args: shell.Between(0, -1),
 		Long: undoHelp,
 		Example: "  slipway backups undo database\n  slipway backups undo --all\n" +
 			"  slipway backups undo database --generation 2\n  slipway backups undo database@2 web@1",
+		Check: func(_ context.Context, args []string) error { return checkUndo(args, all, generation) },
 		Run: s.OnApp(func(ctx context.Context, c shell.Call) (err error) {
 			var back []reversion
 			switch {
-			case all && (len(c.Args) > 0 || generation != 0):
-				return shell.Usage("--all undoes the restore of the whole app, so it takes no name or generation")
 			case all:
 				back, err = findAppUndo(ctx, c)
 			case len(c.Args) == 0:
 				return askWhich(ctx, c, "undo")
 			default:
-				back, err = s.findUndo(ctx, c.Args, generation)
+				back, err = findUndo(ctx, c, generation)
 			}
 			if err != nil {
 				return err
@@ -36,7 +35,9 @@ func (s CLI) undoCommand() *cobra.Command {
 			return s.askAndRevert(ctx, c.Rack, back, yes)
 		}),
 	})
-	c.Flags().BoolVar(&all, "all", false, "undo the last restore of the whole app")
+	if only.includes(wholeApp) {
+		c.Flags().BoolVar(&all, "all", false, "undo the last restore of the whole app")
+	}
 	c.Flags().Int32Var(&generation, "generation", 0, "generation to go back to (default: the previous one)")
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	return c
@@ -53,14 +54,30 @@ const undoHelp = "Switch back to the data that a restore, upgrade or give-up rep
 	"With several names or --all, the parts switch one right after the other, not at\n" +
 	"the same instant."
 
+// checkUndo refuses names and flags that do not go together.
+func checkUndo(names []string, all bool, generation int32) error {
+	switch {
+	case all && (len(names) > 0 || generation != 0):
+		return shell.Usage("--all undoes the restore of the whole app, so it takes no name or generation")
+	case generation != 0 && (len(names) > 1 || strings.Contains(shell.First(names), "@")):
+		return shell.Usage("--generation is for a single name without @; otherwise write NAME@%d", generation)
+	}
+	for _, name := range names {
+		if _, _, err := splitGeneration(name, generation); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // findUndo is findReverts, but refuses to go past the restore of a single path. That replaces no generation, so the
 // default would undo an earlier restore instead, and with it everything that was written since.
-func (s CLI) findUndo(ctx context.Context, names []string, generation int32) ([]reversion, error) {
-	for _, name := range names {
+func findUndo(ctx context.Context, c shell.Call, generation int32) ([]reversion, error) {
+	for _, name := range c.Args {
 		if generation != 0 || strings.Contains(name, "@") {
 			continue
 		}
-		_, v, err := s.findVolume(ctx, name, func(v *api.VolumeStatus) bool { return v.WayBack() != nil })
+		v, err := findVolume(ctx, c, name, func(v *api.VolumeStatus) bool { return v.WayBack() != nil })
 		if err != nil {
 			return nil, err
 		}
@@ -70,8 +87,7 @@ func (s CLI) findUndo(ctx context.Context, names []string, generation int32) ([]
 				name, v.App)
 		}
 	}
-	_, back, err := s.findReverts(ctx, names, generation)
-	return back, err
+	return findReverts(ctx, c, generation)
 }
 
 // restoredInPlace reports whether the last change of a volume was a restore of files into the generation in use.

@@ -34,7 +34,7 @@ func (s CLI) All() []*cobra.Command {
 		parent, name, _ := strings.Cut(path, " ")
 		i := slices.IndexFunc(all, func(c *cobra.Command) bool { return c.Name() == parent })
 		all[i].AddCommand(renamed(name, build()))
-		all = append(all, aliasOf(path, build()))
+		all = append(all, shell.SameAs(path, build()))
 	}
 	return all
 }
@@ -88,19 +88,5 @@ func (s CLI) nested() map[string]func() *cobra.Command {
 // renamed gives a command another name.
 func renamed(name string, c *cobra.Command) *cobra.Command {
 	c.Use = name + strings.TrimPrefix(c.Use, c.Name())
-	return c
-}
-
-// aliasOf makes c, which goes directly below the root, a hidden name of the command at path.
-func aliasOf(path string, c *cobra.Command) *cobra.Command {
-	return shell.SameAs(path, withExamples(c, path, c.Name()))
-}
-
-// withExamples makes the examples of c and its subcommands use another path.
-func withExamples(c *cobra.Command, from, to string) *cobra.Command {
-	c.Example = strings.ReplaceAll(c.Example, "slipway "+from, "slipway "+to)
-	for _, sub := range c.Commands() {
-		withExamples(sub, from, to)
-	}
 	return c
 }

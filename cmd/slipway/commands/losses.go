@@ -3,7 +3,7 @@ package commands
 import (
 	"context"
 	"fmt"
-	"slices"
+	"time"
 
 	"slipway/api"
 	"slipway/cmd/slipway/shell"
@@ -23,8 +23,10 @@ func (s CLI) appLoses(text string) shell.Loss {
 
 // heldBackup is a backup of any kind.
 type heldBackup struct {
-	id     api.BackupID
-	status api.BackupStatus
+	id      api.BackupID
+	name    string // only a backup of the whole app can have one
+	status  api.BackupStatus
+	created time.Time
 }
 
 // backupLoss says what the removal of a backup means. all are the backups of the same data, with this one.
@@ -46,63 +48,6 @@ func backupLoss(gone heldBackup, of, created string, all []heldBackup) string {
 		return text + " It is the last backup that can be restored."
 	}
 	return fmt.Sprintf("%s That leaves %s.", text, shell.Count(proved, "proved backup"))
-}
-
-// The following return "" for a backup that does not exist: the removal reports that.
-
-func (s CLI) resourceBackupLoss(ctx context.Context, args []string) (string, error) {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return "", err
-	}
-	all, err := rack.Backups(ctx, app)
-	i := slices.IndexFunc(all, func(b api.Backup) bool { return string(b.ID) == args[0] })
-	if i < 0 {
-		return "", err
-	}
-	gone := all[i]
-	var held []heldBackup
-	for _, b := range all {
-		if b.Service() == gone.Service() {
-			held = append(held, heldBackup{b.ID, b.Status})
-		}
-	}
-	of := fmt.Sprintf("%s of %s", gone.Resource, app)
-	return backupLoss(heldBackup{gone.ID, gone.Status}, of, s.Ago(gone.Created), held), nil
-}
-
-func (s CLI) volumeBackupLoss(ctx context.Context, args []string) (string, error) {
-	_, all, err := s.volumesNamed(ctx, nil)
-	for _, v := range all {
-		gone := v.Backup(api.BackupID(args[0]))
-		if gone == nil {
-			continue
-		}
-		var held []heldBackup
-		for _, b := range v.Backups {
-			held = append(held, heldBackup{b.ID, b.Status})
-		}
-		of := fmt.Sprintf("the volumes of %s of %s", ownerOf(&v), v.App)
-		return backupLoss(heldBackup{gone.ID, gone.Status}, of, s.Ago(gone.Created), held), nil
-	}
-	return "", err
-}
-
-func (s CLI) appBackupLoss(ctx context.Context, args []string) (string, error) {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return "", err
-	}
-	all, err := rack.AppBackups(ctx, app)
-	i := slices.IndexFunc(all, func(b api.AppBackup) bool { return string(b.ID) == args[0] || b.Name == args[0] })
-	if i < 0 {
-		return "", err
-	}
-	var held []heldBackup
-	for _, b := range all {
-		held = append(held, heldBackup{b.ID, b.Status})
-	}
-	return backupLoss(held[i], "the whole app "+string(app), s.Ago(all[i].Created), held), nil
 }
 
 // lossIf returns a loss that a command has only with a flag.

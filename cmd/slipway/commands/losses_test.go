@@ -16,7 +16,7 @@ func TestTheLossOfABackup(t *testing.T) {
 	} {
 		var all []heldBackup
 		for i, status := range statuses {
-			all = append(all, heldBackup{api.BackupID(rune('A' + i)), status})
+			all = append(all, heldBackup{id: api.BackupID(rune('A' + i)), status: status})
 		}
 		if got := backupLoss(all[0], "database", "now", all); !strings.HasSuffix(got, want) {
 			t.Errorf("%v: %q, want it to end with %q", statuses, got, want)

@@ -67,10 +67,8 @@ func (s CLI) resourcesCommand() *cobra.Command {
 		s.exportResourceCommand(), s.importResourceCommand(), s.copyResourceCommand(), s.moveResourceCommand(),
 		s.proxyResourceCommand(), s.failoverCommand(), s.upgradeResourceCommand(), s.passwordCommand(),
 		s.deleteResourceCommand(),
-		shell.SameAs("backups create", s.backupResourceCommand()),
-		shell.SameAs("backups", s.resourceBackupsCommand()),
-		shell.SameAs("backups restore", s.restoreResourceCommand()),
 	)
+	c.AddCommand(s.databaseBackupAliases()...)
 	return c
 }
 

@@ -14,22 +14,6 @@ import (
 	"slipway/cmd/slipway/shell"
 )
 
-func (s CLI) backupResourceCommand() *cobra.Command {
-	base := false
-	c := s.NewCommand(shell.Command{
-		Use: "backup RESOURCE", Short: "Back up a database now", Args: shell.Between(1, 1),
-		Long: "Back up a database now, in addition to its nightly backup. The rack tests the\n" +
-			"backup by loading it into a new database and comparing the two. The backup\n" +
-			"continues even if you press Ctrl-C.",
-		Example: "  slipway resources backup database",
-		Run: s.withResource(func(ctx context.Context, rack *client.Client, app api.AppName, r api.ResourceInfo) error {
-			return s.createResourceBackup(ctx, rack, app, r.Name, base)
-		}),
-	})
-	c.Flags().BoolVar(&base, "base", false, "take a base backup for point-in-time restores instead")
-	return c
-}
-
 func (s CLI) createResourceBackup(
 	ctx context.Context, rack *client.Client, app api.AppName, r api.ResourceName, base bool,
 ) error {
@@ -122,33 +106,6 @@ func (s CLI) backupLine(b *api.Backup) string {
 	return strings.Join(parts, ", ")
 }
 
-func (s CLI) resourceBackupsCommand() *cobra.Command {
-	list := s.OnApp(func(ctx context.Context, c shell.Call) error {
-		return s.printBackups(c.Rack.Backups(ctx, c.App))
-	})
-	c := s.NewCommand(shell.Command{
-		Use: "backups", Short: "List and manage database backups", Run: list,
-		Long: "List the app's database backups. The rack backs up each database every night,\n" +
-			"and tests the backup by loading it into a new database. A backup that passes\n" +
-			"this test is called proved.",
-		Example: "  slipway resources backups -a shop\n  slipway resources backups try KABCDEFGHIJ",
-	})
-	c.AddCommand(
-		s.NewCommand(shell.Command{Use: "list", Short: "List backups", Long: "List the app's database backups.",
-			Example: "  slipway resources backups list", Run: list}),
-		s.NewCommand(shell.Command{
-			Use: "remove BACKUP", Short: "Remove a backup", Args: shell.Between(1, 1),
-			Loss:    s.resourceBackupLoss,
-			Long:    "Delete a backup. The rack also deletes the oldest backups automatically.",
-			Example: "  slipway resources backups remove KABCDEFGHIJ",
-			Run:     s.OnApp(s.deleteResourceBackup),
-		}),
-		withExamples(s.tryBackupCommand(), "backups", "resources backups"),
-		withExamples(s.getBackupCommand(), "backups", "resources backups"),
-	)
-	return c
-}
-
 func (s CLI) getBackupCommand() *cobra.Command {
 	file := ""
 	c := s.NewCommand(shell.Command{
@@ -191,16 +148,9 @@ func (s CLI) tryBackupCommand() *cobra.Command {
 	})
 }
 
-func (s CLI) deleteResourceBackup(ctx context.Context, c shell.Call) error {
-	id := api.BackupID(c.Args[0])
-	return s.Change("Deleting "+c.Args[0], func() (any, error) {
-		return map[string]any{"id": id, "deleted": true}, c.Rack.DeleteBackup(ctx, c.App, id)
-	})
-}
-
-func (s CLI) printBackups(all []api.Backup, err error) error {
+func (s CLI) printBackups(all []api.Backup) error {
 	head := []string{"BACKUP", "RESOURCE", "STATUS", "CREATED", "SIZE", "BUCKET", ""}
-	return shell.List(s.Shell, all, err, head, func(b api.Backup) []string {
+	return shell.List(s.Shell, all, nil, head, func(b api.Backup) []string {
 		size := ""
 		if b.Size > 0 {
 			size = b.Size.String()

@@ -75,11 +75,14 @@ func (s CLI) failoverCommand() *cobra.Command {
 			"rack would otherwise keep. Nothing is lost in that case, as long as the\n" +
 			"standbys are in sync.",
 		Example: "  slipway resources failover database --force",
-		Run: func(ctx context.Context, args []string) error {
+		Check: func(context.Context, []string) error {
 			if !force {
 				return shell.Usage("a failover that loses nothing needs no command; to accept a loss, add --force")
 			}
-			rack, v, err := s.findVolume(ctx, args[0], func(v *api.VolumeStatus) bool { return len(v.Standbys) > 0 })
+			return nil
+		},
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			v, err := findVolume(ctx, c, c.Args[0], func(v *api.VolumeStatus) bool { return len(v.Standbys) > 0 })
 			if err != nil {
 				return err
 			}
@@ -92,8 +95,8 @@ func (s CLI) failoverCommand() *cobra.Command {
 					return err
 				}
 			}
-			return s.forceFailover(ctx, rack, v)
-		},
+			return s.forceFailover(ctx, c.Rack, v)
+		}),
 	})
 	c.Flags().BoolVar(&force, "force", false, "accept that commits may be lost")
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")

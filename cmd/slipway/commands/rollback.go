@@ -43,7 +43,7 @@ func (s CLI) rollbackCommand() *cobra.Command {
 // fails.
 func (s CLI) rollbackReleaseCommand() *cobra.Command {
 	c := s.rollbackCommand()
-	c.Use, c.Example = "rollback RELEASE", "  slipway releases rollback v3"
+	c.Use, c.Example = "rollback RELEASE", "  slipway rollback v3"
 	c.Args = func(c *cobra.Command, args []string) error {
 		if len(args) == 1 && args[0] == "" {
 			return shell.Usage("the release is empty; list the releases with: slipway releases")

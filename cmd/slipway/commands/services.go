@@ -26,7 +26,7 @@ func (s CLI) servicesCommand() *cobra.Command {
 			Example: "  slipway ps services list", Run: list,
 		}),
 		shell.SameAs("restart", s.newRestartCommand(shell.Command{
-			Use: "restart SERVICE", Short: "Restart a service", Example: "  slipway ps services restart web",
+			Use: "restart SERVICE", Short: "Restart a service", Example: "  slipway restart web",
 			Args: shell.Between(1, 1),
 		})),
 	)

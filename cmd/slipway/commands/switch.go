@@ -14,7 +14,7 @@ func (s CLI) switchCommand() *cobra.Command {
 		Args: shell.Between(0, 1),
 		Long: "Choose the rack that commands use, like `slipway context use`. Without an\n" +
 			"argument, the command prints the current rack's name.",
-		Example: "  slipway switch\n  slipway switch production",
+		Example: "  slipway context use production",
 		Run: func(_ context.Context, args []string) error {
 			if len(args) > 0 {
 				return s.useContext(args[0])

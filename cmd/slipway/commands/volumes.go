@@ -30,9 +30,8 @@ func (s CLI) volumesCommand() *cobra.Command {
 		s.addVolumeCommand(), s.NewCommand(shell.Command{Use: "list", Short: "List volumes and their generations", Long: long,
 			Example: "  slipway volumes list", Run: list}),
 		renamed("sizes", s.appVolumesCommand()), s.moveVolumesCommand(), s.giveUpCommand(), s.pruneVolumesCommand(),
-		shell.SameAs("backups create", s.backUpVolumesCommand()), shell.SameAs("backups", s.volumeBackupsCommand()),
-		shell.SameAs("backups restore", s.restoreVolumesCommand()), shell.SameAs("backups undo", s.revertCommand()),
 	)
+	c.AddCommand(s.volumeBackupAliases()...)
 	return c
 }
 
@@ -141,8 +140,8 @@ func (s CLI) giveUpCommand() *cobra.Command {
 			"the old node comes back, its data is kept for a day. If the node is up but some\n" +
 			"volumes are missing, only those volumes start empty.",
 		Example: "  slipway volumes give-up web",
-		Run: func(ctx context.Context, args []string) error {
-			rack, v, err := s.findVolume(ctx, args[0], func(v *api.VolumeStatus) bool { return v.Loss != nil })
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			v, err := findVolume(ctx, c, c.Args[0], func(v *api.VolumeStatus) bool { return v.Loss != nil })
 			if err != nil {
 				return err
 			}
@@ -154,7 +153,7 @@ func (s CLI) giveUpCommand() *cobra.Command {
 			}
 			var now api.VolumeRecord
 			if err := s.Step("Giving up the lost data of "+v.Name(), func() (string, error) {
-				now, err = rack.GiveUpVolume(ctx, v.App, v.ID)
+				now, err = c.Rack.GiveUpVolume(ctx, v.App, v.ID)
 				return "", err
 			}); err != nil {
 				return err
@@ -162,7 +161,7 @@ func (s CLI) giveUpCommand() *cobra.Command {
 			s.adviseRackBackup(ctx, rack)
 			s.Say("To see it start: slipway ps -a %s", v.App)
 			return s.Print(now, shell.Nothing)
-		},
+		}),
 	})
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	return c
@@ -247,27 +246,23 @@ func usersOf(v *api.VolumeStatus) (names []string) {
 }
 
 // findVolume returns the volume with an ID, or that of a service or resource. Of several, it takes the one that fits.
-func (s CLI) findVolume(
-	ctx context.Context, name string, fits func(*api.VolumeStatus) bool,
-) (*client.Client, api.VolumeStatus, error) {
-	rack, app, err := s.Open(ctx)
+func findVolume(
+	ctx context.Context, c shell.Call, name string, fits func(*api.VolumeStatus) bool,
+) (api.VolumeStatus, error) {
+	all, err := c.Rack.VolumeRecords(ctx, c.App)
 	if err != nil {
-		return nil, api.VolumeStatus{}, err
+		return api.VolumeStatus{}, err
 	}
-	all, err := rack.VolumeRecords(ctx, app)
-	if err != nil {
-		return nil, api.VolumeStatus{}, err
-	}
-	named, err := volumesNamed(all, app, name)
+	named, err := volumesNamed(all, c.App, name)
 	fitting := slices.DeleteFunc(slices.Clone(named), func(v api.VolumeStatus) bool { return !fits(&v) })
 	switch {
 	case err != nil:
-		return nil, api.VolumeStatus{}, err
+		return api.VolumeStatus{}, err
 	case len(fitting) > 1:
-		return nil, api.VolumeStatus{}, api.Errorf(api.CodeConflict,
-			"%s has %d such volumes; name one by its ID, see: slipway volumes -a %s", name, len(fitting), app)
+		return api.VolumeStatus{}, api.Errorf(api.CodeConflict,
+			"%s has %d such volumes; name one by its ID, see: slipway volumes -a %s", name, len(fitting), c.App)
 	}
-	return rack, append(fitting, named...)[0], nil
+	return append(fitting, named...)[0], nil
 }
 
 // awaitVolume looks at a volume until more returns false or an error.

@@ -4,12 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/spf13/cobra"
 
 	"slipway/api"
 	"slipway/api/client"
@@ -23,30 +20,6 @@ type volumeBackup struct {
 	Slot    int             `json:"slot"`
 	api.VolumeBackup
 	owner string
-}
-
-func (s CLI) backUpVolumesCommand() *cobra.Command {
-	return s.NewCommand(shell.Command{
-		Use: "backup [SERVICE|ID]", Short: "Back up services' volumes now", Args: shell.Between(0, 1),
-		Long: "Back up the volumes of one service, or of all the app's services, in addition\n" +
-			"to the nightly backup. Only the changes are stored. The processes are frozen\n" +
-			"briefly, so that all files are captured at the same moment.\n\n" +
-			"The rack tests the backup by restoring it next to the volumes and comparing\n" +
-			"checksums. The backup continues even if you press Ctrl-C.",
-		Example: "  slipway volumes backup\n  slipway volumes backup web",
-		Run: func(ctx context.Context, args []string) error {
-			rack, all, err := s.volumesNamed(ctx, args)
-			if err != nil {
-				return err
-			}
-			if len(args) == 0 {
-				all = slices.DeleteFunc(all, func(v api.VolumeStatus) bool {
-					return v.Resource != "" || v.PerNode || len(v.Current.Used) == 0
-				})
-			}
-			return s.createVolumeBackups(ctx, rack, all)
-		},
-	})
 }
 
 func (s CLI) createVolumeBackups(ctx context.Context, rack *client.Client, all []api.VolumeStatus) error {
@@ -64,18 +37,14 @@ func (s CLI) createVolumeBackups(ctx context.Context, rack *client.Client, all [
 	return s.Print(made, shell.Nothing)
 }
 
-// volumesNamed returns the records with an ID, or of a service or resource; without a name, all of the app.
-func (s CLI) volumesNamed(ctx context.Context, name []string) (*client.Client, []api.VolumeStatus, error) {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return nil, nil, err
+// namedVolumes returns the records that the argument names: an ID, a service or a resource. Without an argument, it
+// returns all records of the app.
+func namedVolumes(ctx context.Context, c shell.Call) ([]api.VolumeStatus, error) {
+	all, err := c.Rack.VolumeRecords(ctx, c.App)
+	if err != nil || len(c.Args) == 0 {
+		return all, err
 	}
-	all, err := rack.VolumeRecords(ctx, app)
-	if err != nil || len(name) == 0 {
-		return rack, all, err
-	}
-	all, err = volumesNamed(all, app, name[0])
-	return rack, all, err
+	return volumesNamed(all, c.App, c.Args[0])
 }
 
 // ownerOf names the services of a record, and the copy if it is not the first.
@@ -118,37 +87,6 @@ func (s CLI) backUpVolume(
 	return b, err
 }
 
-func (s CLI) volumeBackupsCommand() *cobra.Command {
-	const long = "List the app's volume backups. The rack backs up volumes every night, and tests\n" +
-		"each backup by restoring it. For database backups, run\n" +
-		"`slipway resources backups`."
-	c := s.NewCommand(shell.Command{
-		Use: "backups", Short: "List and remove volume backups",
-		Long: long, Example: "  slipway volumes backups -a shop",
-		Run: func(ctx context.Context, _ []string) error { return s.listVolumeBackups(ctx, nil) },
-	})
-	c.AddCommand(
-		s.NewCommand(shell.Command{Use: "list [SERVICE|ID]", Short: "List volume backups", Long: long,
-			Args: shell.Between(0, 1), Example: "  slipway volumes backups list web", Run: s.listVolumeBackups}),
-		s.NewCommand(shell.Command{
-			Use: "remove BACKUP", Short: "Remove a volume backup", Args: shell.Between(1, 1),
-			Loss: s.volumeBackupLoss,
-			Long: "Delete a volume backup. Its disk space is freed a few hours later. The rack\n" +
-				"also deletes the oldest backups automatically.",
-			Example: "  slipway volumes backups remove KABCDEFGHIJ", Run: s.deleteVolumeBackup,
-		}),
-	)
-	return c
-}
-
-func (s CLI) listVolumeBackups(ctx context.Context, args []string) error {
-	_, all, err := s.volumesNamed(ctx, args)
-	if err != nil {
-		return err
-	}
-	return s.printVolumeBackups(backupsOfVolumes(all))
-}
-
 func backupsOfVolumes(all []api.VolumeStatus) []volumeBackup {
 	list := []volumeBackup{}
 	for _, v := range all {
@@ -171,20 +109,5 @@ func (s CLI) printVolumeBackups(all []volumeBackup) error {
 		}
 		return []string{string(b.ID), b.owner, string(b.Status), s.Ago(b.Created), strconv.FormatInt(b.Files, 10),
 			b.Size.String(), b.Added.String(), shell.OneLine(note)}
-	})
-}
-
-func (s CLI) deleteVolumeBackup(ctx context.Context, args []string) error {
-	rack, all, err := s.volumesNamed(ctx, nil)
-	if err != nil {
-		return err
-	}
-	id := api.BackupID(args[0])
-	i := slices.IndexFunc(all, func(v api.VolumeStatus) bool { return v.Backup(id) != nil })
-	if i < 0 {
-		return api.NotFoundSee("backup", args[0], nil, "slipway backups")
-	}
-	return s.Change("Deleting "+args[0], func() (any, error) {
-		return map[string]any{"id": id, "deleted": true}, rack.DeleteVolumeBackup(ctx, all[i].App, all[i].ID, id)
 	})
 }

@@ -22,7 +22,7 @@ func (s CLI) moveVolumesCommand() *cobra.Command {
 			"keeps using the old data. The move continues even if you press Ctrl-C, and you\n" +
 			"can follow it with `slipway apps operations`.",
 		Example: "  slipway volumes move web --node n2\n  slipway volumes move database",
-		Run:     func(ctx context.Context, args []string) error { return s.moveVolume(ctx, args[0], node, yes) },
+		Run:     s.OnApp(func(ctx context.Context, c shell.Call) error { return s.moveVolume(ctx, c, node, yes) }),
 	})
 	c.Flags().StringVar(&node, "node", "", "node to move to (default: the node with the most free capacity)")
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
@@ -30,14 +30,14 @@ func (s CLI) moveVolumesCommand() *cobra.Command {
 }
 
 // moveVolume moves the volumes of a service or resource, and waits until it is ready on the new node.
-func (s CLI) moveVolume(ctx context.Context, name, node string, yes bool) error {
-	rack, v, err := s.findVolume(ctx, name, func(*api.VolumeStatus) bool { return true })
+func (s CLI) moveVolume(ctx context.Context, c shell.Call, node string, yes bool) error {
+	v, err := findVolume(ctx, c, c.Args[0], func(*api.VolumeStatus) bool { return true })
 	if err != nil {
 		return err
 	}
 	owner := ownerOf(&v)
 	if len(v.Standbys) > 0 {
-		s.saySwitchLosses(ctx, rack, v.Key())
+		s.saySwitchLosses(ctx, c.Rack, v.Key())
 	}
 	if !yes {
 		if err := s.Confirm(ctx, fmt.Sprintf("Move %s of %s off node %s? It stops for about as long as a restart takes.",
@@ -46,11 +46,11 @@ func (s CLI) moveVolume(ctx context.Context, name, node string, yes bool) error 
 		}
 	}
 	err = s.LongStep("Moving "+owner, func(line *shell.Activity) (string, error) {
-		begun, err := rack.MoveVolume(ctx, v.App, v.ID, node)
+		begun, err := c.Rack.MoveVolume(ctx, v.App, v.ID, node)
 		if err != nil {
 			return "", err
 		}
-		v, err = s.awaitChange(ctx, rack, &begun, begun.Move.Course, line)
+		v, err = s.awaitChange(ctx, c.Rack, &begun, begun.Move.Course, line)
 		if err != nil {
 			return "", err
 		}

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"slipway/api"
-	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
 )
 
@@ -22,34 +21,37 @@ func (s CLI) pruneVolumesCommand() *cobra.Command {
 			"app's volumes. The rack does this automatically after a day. You cannot revert\n" +
 			"to a generation once it is deleted. Live data and backups are not affected.",
 		Example: "  slipway volumes prune\n  slipway volumes prune database --generation 2",
-		Loss: func(ctx context.Context, args []string) (string, error) {
-			_, all, err := s.prunable(ctx, args, generation)
+		Check: func(_ context.Context, args []string) error {
+			if generation != 0 && len(args) == 0 {
+				return shell.Usage("name the volume that has generation %d; see: slipway volumes", generation)
+			}
+			return nil
+		},
+		Loss: shell.AskRack(s.OnApp, func(ctx context.Context, c shell.Call) (string, error) {
+			all, err := prunable(ctx, c, generation)
 			if len(all) == 0 {
 				return "", err
 			}
 			return fmt.Sprintf("This deletes %s. You cannot go back to them afterwards.", generationsOf(all)), nil
-		},
-		Run: func(ctx context.Context, args []string) error { return s.pruneVolumes(ctx, args, generation) },
+		}),
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error { return s.pruneVolumes(ctx, c, generation) }),
 	})
 	c.Flags().Int32Var(&generation, "generation", 0, "delete only this generation")
 	return c
 }
 
 // prunable returns the named records that have older generations, each with only those that are meant.
-func (s CLI) prunable(ctx context.Context, name []string, number int32) (*client.Client, []api.VolumeStatus, error) {
-	if number != 0 && len(name) == 0 {
-		return nil, nil, shell.Usage("name the volume that has generation %d; see: slipway volumes", number)
-	}
-	rack, all, err := s.volumesNamed(ctx, name)
+func prunable(ctx context.Context, c shell.Call, number int32) ([]api.VolumeStatus, error) {
+	all, err := namedVolumes(ctx, c)
 	for i := range all {
 		all[i].Older = slices.DeleteFunc(all[i].Older,
 			func(g api.Generation) bool { return number != 0 && g.Number != number })
 	}
 	all = slices.DeleteFunc(all, func(v api.VolumeStatus) bool { return len(v.Older) == 0 })
 	if err == nil && number != 0 && len(all) == 0 {
-		err = api.Errorf(api.CodeNotFound, "%s has no older generation %d; see: slipway volumes", name[0], number)
+		err = api.Errorf(api.CodeNotFound, "%s has no older generation %d; see: slipway volumes", c.Args[0], number)
 	}
-	return rack, all, err
+	return all, err
 }
 
 // generationsOf names the older generations of some records: "generation 1, 2 of database".
@@ -65,8 +67,8 @@ func generationsOf(all []api.VolumeStatus) string {
 	return strings.Join(parts, "; ")
 }
 
-func (s CLI) pruneVolumes(ctx context.Context, name []string, number int32) error {
-	rack, all, err := s.prunable(ctx, name, number)
+func (s CLI) pruneVolumes(ctx context.Context, c shell.Call, number int32) error {
+	all, err := prunable(ctx, c, number)
 	if err != nil {
 		return err
 	}
@@ -78,7 +80,7 @@ func (s CLI) pruneVolumes(ctx context.Context, name []string, number int32) erro
 		var now api.VolumeRecord
 		err := s.Step("Deleting "+generationsOf(all[i:i+1]), func() (_ string, err error) {
 			for _, g := range v.Older { // not one that a restore has added since the question
-				if now, err = rack.PruneVolume(ctx, v.App, v.ID, g.Number); err != nil {
+				if now, err = c.Rack.PruneVolume(ctx, v.App, v.ID, g.Number); err != nil {
 					return "", err
 				}
 			}

@@ -7,39 +7,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/spf13/cobra"
-
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
 )
-
-func (s CLI) revertCommand() *cobra.Command {
-	yes, generation := false, int32(0)
-	c := s.NewCommand(shell.Command{
-		Use: "revert SERVICE|RESOURCE|ID...", Short: "Undo a restore, upgrade or give-up", Args: shell.Between(1, -1),
-		Long: "Switch back to the data that a restore, upgrade or give-up replaced. The\n" +
-			"service restarts on the node that holds that generation of the volume, and a\n" +
-			"database also returns to the version that it had then. The current generation\n" +
-			"is kept for a day, so a second revert undoes the first.\n\n" +
-			"If there has been a restore, the default skips generations that a move left\n" +
-			"behind. To go back to one of those, pass --generation.\n\n" +
-			"To revert several volumes, name them all. NAME@2 selects generation 2 of one of\n" +
-			"them. The volumes switch one right after the other, not at the same instant.",
-		Example: "  slipway volumes revert database\n  slipway volumes revert database --generation 2\n" +
-			"  slipway volumes revert database@2 web@1",
-		Run: func(ctx context.Context, args []string) error {
-			rack, all, err := s.findReverts(ctx, args, generation)
-			if err != nil {
-				return err
-			}
-			return s.askAndRevert(ctx, rack, all, yes)
-		},
-	})
-	c.Flags().Int32Var(&generation, "generation", 0, "generation to go back to (default: the previous one)")
-	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
-	return c
-}
 
 // reversion is a volume, and the generation that it goes back to.
 type reversion struct {
@@ -48,32 +19,26 @@ type reversion struct {
 }
 
 // findReverts checks all arguments, so that a mistake in one of them changes nothing.
-func (s CLI) findReverts(
-	ctx context.Context, args []string, generation int32,
-) (rack *client.Client, all []reversion, err error) {
-	if generation != 0 && (len(args) > 1 || strings.Contains(args[0], "@")) {
-		return nil, nil, shell.Usage("--generation is for a single name without @; otherwise write NAME@%d", generation)
-	}
-	for _, arg := range args {
+func findReverts(ctx context.Context, c shell.Call, generation int32) (all []reversion, err error) {
+	for _, arg := range c.Args {
 		name, number, err := splitGeneration(arg, generation)
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
-		var v api.VolumeStatus
-		rack, v, err = s.findVolume(ctx, name, func(v *api.VolumeStatus) bool { return revertTo(v, number) != nil })
+		v, err := findVolume(ctx, c, name, func(v *api.VolumeStatus) bool { return revertTo(v, number) != nil })
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		if slices.ContainsFunc(all, func(r reversion) bool { return r.volume.ID == v.ID }) {
-			return nil, nil, shell.Usage("the volume of %s is named twice; name it once", v.Name())
+			return nil, shell.Usage("the volume of %s is named twice; name it once", v.Name())
 		}
 		to := revertTo(&v, number)
 		if to == nil {
-			return nil, nil, noWayBack(&v, number)
+			return nil, noWayBack(&v, number)
 		}
 		all = append(all, reversion{v, to})
 	}
-	return rack, all, nil
+	return all, nil
 }
 
 // splitGeneration reads NAME or NAME@GENERATION.
@@ -89,8 +54,7 @@ func splitGeneration(arg string, otherwise int32) (name string, generation int32
 	return name, int32(number), nil
 }
 
-// undoCommand is api.RevertCommand with the name that the help lists. The rack's messages have the name that older CLIs
-// know too.
+// undoCommand returns the command that makes a volume go back to a generation.
 func undoCommand(app api.AppName, volume string, generation int32) string {
 	return fmt.Sprintf("slipway backups undo %s --generation %d -a %s", volume, generation, app)
 }

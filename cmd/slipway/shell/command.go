@@ -120,13 +120,20 @@ func ExitCode(ctx context.Context, err error) int {
 	return ExitFailure
 }
 
+// Run is a part of a command. It gets the arguments that remain after the flags.
+type Run = func(ctx context.Context, args []string) error
+
 // Command describes a command: its texts, its arguments and the function that runs it.
 type Command struct {
 	Use, Short, Long, Example string
 	Aliases                   []string
 	Args                      cobra.PositionalArgs
 	Names, SecondNames        NameKind // for completion: the first and second argument
-	Run                       func(ctx context.Context, args []string) error
+	// Check rejects a wrong command line, and reads the input that the command needs from this machine. It runs first,
+	// so that the user hears of such mistakes even if the rack does not respond.
+	Check Run
+	// Run does the work. For a command that talks to a rack, it comes from OnRack, OnApp or one of their relatives.
+	Run Run
 	// Loss is set for a command that cannot be undone; see AskFirst.
 	Loss Loss
 }
@@ -143,6 +150,14 @@ func (s *Shell) NewCommand(v Command) *cobra.Command {
 	}
 	if v.Loss != nil {
 		s.AskFirst(c, v.Loss)
+	}
+	if run := c.RunE; v.Check != nil {
+		c.RunE = func(c *cobra.Command, args []string) error {
+			if err := v.Check(c.Context(), args); err != nil {
+				return err
+			}
+			return run(c, args)
+		}
 	}
 	return c
 }
