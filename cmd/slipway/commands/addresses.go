@@ -26,7 +26,7 @@ const (
 
 func (s CLI) addressesCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
-		Use: "addresses", Short: "Manage floating IP addresses and DNS failover", Run: s.listAddresses,
+		Use: "addresses", Short: "Manage floating IP addresses and DNS failover", Run: s.OnRack(s.listAddresses),
 		Long: "List the addresses that keep working when a node fails. There are two kinds. A\n" +
 			"floating IP address moves between nodes on the same Ethernet network. For a DNS\n" +
 			"name, the rack keeps the A and AAAA records pointing to the nodes whose routers\n" +
@@ -36,7 +36,7 @@ func (s CLI) addressesCommand() *cobra.Command {
 	})
 	c.AddCommand(
 		s.NewCommand(shell.Command{
-			Use: "list", Short: "List floating addresses and DNS names", Run: s.listAddresses,
+			Use: "list", Short: "List floating addresses and DNS names", Run: s.OnRack(s.listAddresses),
 			Long:    "List the floating addresses and DNS names, and the nodes that they point to.",
 			Example: "  slipway rack addresses list --json",
 		}),
@@ -62,7 +62,13 @@ func (s CLI) addAddressCommand() *cobra.Command {
 			"add or adopt.",
 		Example: "  slipway rack addresses add 192.0.2.50\n  slipway rack addresses add 2001:db8::50 --pool front\n" +
 			"  slipway rack addresses add '*.apps.example.com' --adopt",
-		Run: func(ctx context.Context, args []string) error { return s.addAddress(ctx, args[0], o) },
+		Check: func(context.Context, []string) error {
+			if o.TTL%time.Second != 0 {
+				return shell.Usage("--ttl must be whole seconds, such as 60s")
+			}
+			return nil
+		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error { return s.addAddress(ctx, c, c.Args[0], o) }),
 	})
 	c.Flags().StringVar((*string)(&o.Pool), "pool", "", "pool whose nodes receive the traffic (default \"default\")")
 	shell.DurationVar(c.Flags(), &o.TTL, "ttl", 0, "how long resolvers may cache a name's records (default 1m)")
@@ -83,32 +89,25 @@ func findAddress(ctx context.Context, rack *client.Client, address string) (api.
 	return e, err
 }
 
-func (s CLI) addAddress(ctx context.Context, address string, o client.AddressOptions) error {
-	if o.TTL%time.Second != 0 {
-		return shell.Usage("--ttl must be whole seconds, such as 60s")
-	}
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	before, err := findAddress(ctx, rack, address)
+func (s CLI) addAddress(ctx context.Context, c shell.Call, address string, o client.AddressOptions) error {
+	before, err := findAddress(ctx, c.Rack, address)
 	if err != nil {
 		return err
 	}
 	var now api.Edge
 	err = s.Step("Adding "+shell.OneLine(address), func() (string, error) {
-		if err := rack.PutAddress(ctx, address, o); err != nil {
+		if err := c.Rack.PutAddress(ctx, address, o); err != nil {
 			return "", err
 		}
-		if now, err = s.awaitAddress(ctx, rack, address); err != nil {
+		if now, err = s.awaitAddress(ctx, c.Rack, address); err != nil {
 			return "", err
 		}
-		return "", refuseAddress(ctx, rack, now, len(before.Floating) == 0)
+		return "", refuseAddress(ctx, c.Rack, now, len(before.Floating) == 0)
 	})
 	if err != nil {
 		return err
 	}
-	return s.printAddresses(ctx, rack, now)
+	return s.printAddresses(ctx, c.Rack, now)
 }
 
 // awaitAddress waits until an address works, or has a problem.
@@ -166,26 +165,24 @@ func (s CLI) removeAddressCommand() *cobra.Command {
 			"the provider, but the rack stops updating them.",
 		Example: "  slipway rack addresses remove 192.0.2.50 --yes\n" +
 			"  slipway rack addresses remove '*.apps.example.com'",
-		Run: func(ctx context.Context, args []string) error { return s.removeAddress(ctx, args[0], yes) },
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error { return s.removeAddress(ctx, c, c.Args[0], yes) }),
 	})
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	c.ValidArgsFunction = cobra.NoFileCompletions
 	return c
 }
 
-func (s CLI) removeAddress(ctx context.Context, address string, yes bool) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	e, err := findAddress(ctx, rack, address)
+func (s CLI) removeAddress(ctx context.Context, c shell.Call, address string, yes bool) error {
+	e, err := findAddress(ctx, c.Rack, address)
 	if err == nil && len(e.Floating) > 0 && !yes {
 		err = s.Confirm(ctx, fmt.Sprintf("Clients will no longer reach the rack at %s. Remove it?", address))
 	} else if err == nil && !yes && s.Attended() {
 		err = s.Confirm(ctx, fmt.Sprintf("The records of %s will no longer follow the routers. Go on?", shell.OneLine(address)))
 	}
 	if err == nil {
-		err = s.Step("Removing "+shell.OneLine(address), func() (string, error) { return "", rack.RemoveAddress(ctx, address) })
+		err = s.Step("Removing "+shell.OneLine(address), func() (string, error) {
+			return "", c.Rack.RemoveAddress(ctx, address)
+		})
 	}
 	if err != nil {
 		return err
@@ -196,16 +193,12 @@ func (s CLI) removeAddress(ctx context.Context, address string, yes bool) error 
 	return s.Print(e, shell.Nothing)
 }
 
-func (s CLI) listAddresses(ctx context.Context, _ []string) error {
-	rack, err := s.Connect(ctx)
+func (s CLI) listAddresses(ctx context.Context, c shell.Call) error {
+	e, err := c.Rack.Edge(ctx)
 	if err != nil {
 		return err
 	}
-	e, err := rack.Edge(ctx)
-	if err != nil {
-		return err
-	}
-	return s.printAddresses(ctx, rack, e)
+	return s.printAddresses(ctx, c.Rack, e)
 }
 
 func (s CLI) printAddresses(ctx context.Context, rack *client.Client, e api.Edge) error {

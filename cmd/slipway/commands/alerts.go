@@ -16,7 +16,7 @@ import (
 
 func (s CLI) alertsCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
-		Use: "alerts", Short: "Send alerts to chat, a pager or email", Run: s.listChannels,
+		Use: "alerts", Short: "Send alerts to chat, a pager or email", Run: s.OnRack(s.listChannels),
 		Long: "List the alert channels and silences. A channel is a chat, pager, mailbox or\n" +
 			"webhook. It gets one message when a trouble in `slipway status` has lasted for\n" +
 			"a minute, and another when the trouble is resolved. Channel URLs are never\n" +
@@ -26,7 +26,8 @@ func (s CLI) alertsCommand() *cobra.Command {
 	})
 	c.AddCommand(
 		s.NewCommand(shell.Command{
-			Use: "list", Short: "List channels and silences", Run: s.listChannels, Example: "  slipway rack alerts list --json",
+			Use: "list", Short: "List channels and silences", Run: s.OnRack(s.listChannels),
+			Example: "  slipway rack alerts list --json",
 			Long: "List the alert channels, or only one app's channels with -a. The columns show\n" +
 				"how many messages were delivered to each channel, how many are queued, and how\n" +
 				"many were dropped.",
@@ -51,15 +52,15 @@ func (s CLI) alertsCommand() *cobra.Command {
 }
 
 // channelCommand returns a command for channels, which may be those of a team.
-func (s CLI) channelCommand(run func(context.Context, []string, api.TeamName) error, v shell.Command) *cobra.Command {
+func (s CLI) channelCommand(run func(context.Context, shell.Call, api.TeamName) error, v shell.Command) *cobra.Command {
 	team := ""
-	v.Run = func(ctx context.Context, args []string) error { return run(ctx, args, api.TeamName(team)) }
+	v.Run = s.OnRack(func(ctx context.Context, c shell.Call) error { return run(ctx, c, api.TeamName(team)) })
 	c := s.NewCommand(v)
 	c.Flags().StringVar(&team, "team", "", "team that the channel belongs to")
 	return c
 }
 
-// channelFlags are the flags of slipway alerts add.
+// channelFlags are the flags of `slipway rack alerts add`.
 type channelFlags struct {
 	name, kind, secretFile, roots, team string
 	deployments                         bool
@@ -67,6 +68,7 @@ type channelFlags struct {
 
 func (s CLI) addChannelCommand() *cobra.Command {
 	var f channelFlags
+	var target api.ChannelTarget
 	c := s.NewCommand(shell.Command{
 		Use: "add URL", Short: "Add or replace a channel", Args: shell.Between(1, 1),
 		Long: "Send a message to a URL whenever there is a trouble. To cover only certain\n" +
@@ -88,7 +90,11 @@ func (s CLI) addChannelCommand() *cobra.Command {
 		Example: "  slipway rack alerts add - --deployments -a shop < url\n" +
 			"  slipway rack alerts add https://ntfy.example.com/rack --kind ntfy\n" +
 			"  slipway rack alerts add https://watch.example.com/ping/rack --kind heartbeat",
-		Run: func(ctx context.Context, args []string) error { return s.addChannel(ctx, args[0], f) },
+		Check: func(ctx context.Context, args []string) (err error) {
+			target, err = s.readChannelTarget(ctx, args[0], f)
+			return err
+		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error { return s.addChannel(ctx, c, target, f) }),
 	})
 	c.Flags().StringVar(&f.name, "name", "", "name of the channel (default: its kind)")
 	c.Flags().StringVar(&f.team, "team", "", "cover only this team's apps, including apps added later")
@@ -102,21 +108,13 @@ func (s CLI) addChannelCommand() *cobra.Command {
 	return c
 }
 
-func (s CLI) addChannel(ctx context.Context, url string, f channelFlags) error {
-	target, err := s.readChannelTarget(ctx, url, f)
-	if err != nil {
-		return err
-	}
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
+func (s CLI) addChannel(ctx context.Context, c shell.Call, target api.ChannelTarget, f channelFlags) error {
 	var added struct {
 		api.Channel
 		Secret string `json:"secret,omitempty"`
 	}
-	err = s.Step("Adding channel", func() (string, error) {
-		added.Channel, err = rack.PutChannel(ctx, client.NewChannel{
+	err := s.Step("Adding channel", func() (_ string, err error) {
+		added.Channel, err = c.Rack.PutChannel(ctx, client.NewChannel{
 			ChannelKey: api.ChannelKey{App: api.AppName(s.AppFlag), Name: f.name, Team: api.TeamName(f.team)},
 			Target:     target, Deployments: f.deployments,
 		})
@@ -162,12 +160,8 @@ func (s CLI) readChannelTarget(ctx context.Context, url string, f channelFlags) 
 	return t, nil
 }
 
-func (s CLI) listChannels(ctx context.Context, _ []string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	all, err := rack.Channels(ctx, api.AppName(s.AppFlag))
+func (s CLI) listChannels(ctx context.Context, call shell.Call) error {
+	all, err := call.Rack.Channels(ctx, api.AppName(s.AppFlag))
 	if err != nil {
 		return err
 	}
@@ -212,20 +206,16 @@ func (s CLI) findChannels(
 	return named[:1], nil
 }
 
-func (s CLI) removeChannel(ctx context.Context, args []string, team api.TeamName) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	if args[0] == "" {
+func (s CLI) removeChannel(ctx context.Context, c shell.Call, team api.TeamName) error {
+	if c.Args[0] == "" {
 		return shell.Usage("name the channel to remove; see: slipway rack alerts")
 	}
-	found, err := s.findChannels(ctx, rack, args[0], team)
+	found, err := s.findChannels(ctx, c.Rack, c.Args[0], team)
 	if err != nil {
 		return err
 	}
 	k := found[0].ChannelKey
-	err = s.Step("Removing "+channelName(k), func() (string, error) { return "", rack.RemoveChannel(ctx, k) })
+	err = s.Step("Removing "+channelName(k), func() (string, error) { return "", c.Rack.RemoveChannel(ctx, k) })
 	if err != nil {
 		return err
 	}
@@ -242,12 +232,8 @@ func channelName(k api.ChannelKey) string {
 	return fmt.Sprintf("channel %s of %s", k.Name, k.Owner())
 }
 
-func (s CLI) testChannels(ctx context.Context, args []string, team api.TeamName) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	found, err := s.findChannels(ctx, rack, shell.First(args), team)
+func (s CLI) testChannels(ctx context.Context, call shell.Call, team api.TeamName) error {
+	found, err := s.findChannels(ctx, call.Rack, shell.First(call.Args), team)
 	if err != nil {
 		return err
 	}
@@ -258,7 +244,7 @@ func (s CLI) testChannels(ctx context.Context, args []string, team api.TeamName)
 	var failures []error
 	for _, c := range found {
 		err := s.Step("Sending to "+channelName(c.ChannelKey), func() (string, error) {
-			return "", rack.TestChannel(ctx, c.ChannelKey)
+			return "", call.Rack.TestChannel(ctx, c.ChannelKey)
 		})
 		sent, failures = append(sent, c.ChannelKey), append(failures, err)
 	}

@@ -15,6 +15,7 @@ import (
 func (s CLI) silenceCommand() *cobra.Command {
 	var length string
 	var end bool
+	var d time.Duration
 	c := s.NewCommand(shell.Command{
 		Use: "silence [TROUBLE]", Short: "Silence alerts for a while", Args: shell.Between(0, 1),
 		Long: "Stop sending messages about new troubles for a while, for example during\n" +
@@ -25,7 +26,19 @@ func (s CLI) silenceCommand() *cobra.Command {
 			"silence, its message is sent when the silence ends.",
 		Example: "  slipway rack alerts silence node/node2 --for 2h\n  slipway rack alerts silence -a shop\n" +
 			"  slipway rack alerts silence --end -a shop",
-		Run: func(ctx context.Context, args []string) error { return s.silence(ctx, shell.First(args), length, end) },
+		Check: func(_ context.Context, _ []string) (err error) {
+			d, err = shell.ParseLife(length)
+			if err != nil {
+				return err
+			}
+			if d == 0 {
+				return shell.Usage("a silence needs an end; write --for 30m, 12h or 7d")
+			}
+			return nil
+		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return s.silence(ctx, c, shell.First(c.Args), d, end)
+		}),
 	})
 	c.Flags().StringVar(&length, "for", "1h", "how long, such as 30m, 12h or 7d; at most 30 days")
 	c.Flags().BoolVar(&end, "end", false, "end the silence now")
@@ -34,14 +47,7 @@ func (s CLI) silenceCommand() *cobra.Command {
 	return c
 }
 
-func (s CLI) silence(ctx context.Context, trouble, length string, end bool) error {
-	d, err := shell.ParseLife(length)
-	if err != nil {
-		return err
-	}
-	if d == 0 {
-		return shell.Usage("a silence needs an end; write --for 30m, 12h or 7d")
-	}
+func (s CLI) silence(ctx context.Context, c shell.Call, trouble string, d time.Duration, end bool) error {
 	what, app := "Silencing ", api.AppName(s.AppFlag)
 	if end {
 		what, d = "Ending the silence of ", 0
@@ -49,13 +55,9 @@ func (s CLI) silence(ctx context.Context, trouble, length string, end bool) erro
 	if parts := strings.Split(trouble, "/"); app == "" && len(parts) > 2 { // the key names the app
 		app = api.AppName(parts[1])
 	}
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
 	silence := api.Silence{App: app, Trouble: trouble}
-	err = s.Step(what+silenced(silence), func() (string, error) {
-		if silence, err = rack.Silence(ctx, app, trouble, d); err != nil || end {
+	err := s.Step(what+silenced(silence), func() (_ string, err error) {
+		if silence, err = c.Rack.Silence(ctx, app, trouble, d); err != nil || end {
 			return "", err
 		}
 		return "until " + silence.Until.Format(time.DateTime) + " UTC", nil

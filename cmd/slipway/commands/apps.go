@@ -20,12 +20,12 @@ func (s CLI) appsCommand() *cobra.Command {
 		Use: "apps", Short: "List and manage apps", Example: "  slipway apps\n  slipway apps create hello",
 		Long: "List the apps on the rack. Use the subcommands to create, inspect, stop and\n" +
 			"remove apps.",
-		Run: func(ctx context.Context, _ []string) error { return s.listApps(ctx) },
+		Run: s.OnRack(s.listApps),
 	})
 	c.AddCommand(
 		s.NewCommand(shell.Command{
 			Use: "list", Short: "List apps", Long: "List the apps on the rack.", Example: "  slipway apps list",
-			Run: func(ctx context.Context, _ []string) error { return s.listApps(ctx) },
+			Run: s.OnRack(s.listApps),
 		}),
 		s.createAppCommand(), s.moveAppCommand(),
 		s.NewCommand(shell.Command{
@@ -79,12 +79,8 @@ func (s CLI) withApp(
 	return s.OnNamedApp(func(ctx context.Context, c shell.Call) error { return do(ctx, c.Rack, c.App) })
 }
 
-func (s CLI) listApps(ctx context.Context) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	apps, err := rack.Apps(ctx)
+func (s CLI) listApps(ctx context.Context, c shell.Call) error {
+	apps, err := c.Rack.Apps(ctx)
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,9 @@ func (s CLI) deleteAppCommand() *cobra.Command {
 			"If you change your mind, you have 24 hours to restore the app with\n" +
 			"`slipway apps undelete`.",
 		Example: "  slipway apps remove hello\n  slipway apps remove hello --yes", Args: shell.Between(1, 1),
-		Run: func(ctx context.Context, args []string) error { return s.deleteApp(ctx, api.AppName(args[0]), f) },
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return s.deleteApp(ctx, c, api.AppName(c.Args[0]), f)
+		}),
 	})
 	c.Flags().BoolVarP(&f.wait, "wait", "w", true, "wait until the app is deleted")
 	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation")
@@ -42,12 +44,12 @@ func (s CLI) undeleteAppCommand() *cobra.Command {
 			"another app has taken over one of its domains in the meantime, that app keeps\n" +
 			"the domain.",
 		Example: "  slipway apps undelete\n  slipway apps undelete hello", Args: shell.Between(0, 1),
-		Run: func(ctx context.Context, args []string) error {
-			if len(args) == 0 {
-				return s.listDeleted(ctx)
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			if len(c.Args) == 0 {
+				return s.listDeleted(ctx, c)
 			}
-			return s.undeleteApp(ctx, args[0])
-		},
+			return s.undeleteApp(ctx, c, c.Args[0])
+		}),
 	})
 }
 
@@ -87,26 +89,22 @@ func (s CLI) sizeOf(v api.VolumeInfo) string {
 const goneEvery = 300 * time.Millisecond
 
 // deleteApp deletes an app after confirmation, and can wait until it is gone.
-func (s CLI) deleteApp(ctx context.Context, app api.AppName, f deleteFlags) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
+func (s CLI) deleteApp(ctx context.Context, c shell.Call, app api.AppName, f deleteFlags) error {
+	if err := s.confirmDeletion(ctx, c.Rack, app, f.yes); err != nil {
 		return err
 	}
-	if err := s.confirmDeletion(ctx, rack, app, f.yes); err != nil {
-		return err
-	}
-	err = s.Step("Deleting "+string(app), func() (string, error) {
-		if err := rack.DeleteApp(ctx, app); err != nil || !f.wait {
+	err := s.Step("Deleting "+string(app), func() (string, error) {
+		if err := c.Rack.DeleteApp(ctx, app); err != nil || !f.wait {
 			return "", err
 		}
-		return "", s.awaitGone(ctx, rack, app)
+		return "", s.awaitGone(ctx, c.Rack, app)
 	})
 	if err != nil {
 		return err
 	}
 	if f.wait {
-		s.printUndeleteHint(ctx, rack, app)
-		s.printRemains(ctx, rack, app)
+		s.printUndeleteHint(ctx, c.Rack, app)
+		s.printRemains(ctx, c.Rack, app)
 	}
 	return s.Print(map[string]any{"name": app, "deleted": true}, shell.Nothing)
 }
@@ -173,12 +171,8 @@ func (s CLI) printRemains(ctx context.Context, rack *client.Client, app api.AppN
 	fmt.Fprintf(s.Err, "AWS keeps what it holds for %s, and bills it. To see and delete it: slipway resources -a %[1]s\n", app)
 }
 
-func (s CLI) listDeleted(ctx context.Context) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	deleted, err := rack.DeletedApps(ctx)
+func (s CLI) listDeleted(ctx context.Context, c shell.Call) error {
+	deleted, err := c.Rack.DeletedApps(ctx)
 	if err != nil {
 		return err
 	}
@@ -191,21 +185,17 @@ func (s CLI) listDeleted(ctx context.Context) error {
 	})
 }
 
-func (s CLI) undeleteApp(ctx context.Context, id string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
+func (s CLI) undeleteApp(ctx context.Context, c shell.Call, id string) error {
 	var info api.AppInfo
-	err = s.Step("Restoring "+shell.OneLine(id), func() (string, error) {
-		info, err = rack.UndeleteApp(ctx, id)
+	err := s.Step("Restoring "+shell.OneLine(id), func() (_ string, err error) {
+		info, err = c.Rack.UndeleteApp(ctx, id)
 		return "", err
 	})
 	if err != nil {
 		return err
 	}
 	app := info.Name
-	domains, err := rack.Domains(ctx, app)
+	domains, err := c.Rack.Domains(ctx, app)
 	if err != nil {
 		return err
 	}
@@ -215,5 +205,5 @@ func (s CLI) undeleteApp(ctx context.Context, id string) error {
 				d.Host, app)
 		}
 	}
-	return s.waitForApp(ctx, rack, app)
+	return s.waitForApp(ctx, c.Rack, app)
 }

@@ -15,7 +15,7 @@ import (
 
 func (s CLI) awsCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
-		Use: "aws", Short: "Use AWS for apps' databases, caches, buckets, queues and topics", Run: s.showAWS,
+		Use: "aws", Short: "Use AWS for apps' databases, caches, buckets, queues and topics", Run: s.OnRack(s.showAWS),
 		Long: "Show the AWS account that the rack uses, and everything that the rack has\n" +
 			"created there for apps.\n\n" +
 			"With an AWS account, resources of type rds-postgres, elasticache-redis, efs, s3\n" +
@@ -32,7 +32,7 @@ func (s CLI) awsCommand() *cobra.Command {
 		Long: "Remove the AWS account and its keys from the rack. This is refused while the\n" +
 			"account still holds resources for the rack, or a pool gets its machines from\n" +
 			"it.",
-		Run: s.removeAWS,
+		Run: s.OnRack(s.removeAWS),
 	}), s.policyCommand())
 	return c
 }
@@ -54,8 +54,9 @@ func (s CLI) policyCommand() *cobra.Command {
 }
 
 func (s CLI) setAWSCommand() *cobra.Command {
-	at := managed.Account{}
-	c := s.NewCommand(shell.Command{
+	at, secret := managed.Account{}, ""
+	var c *cobra.Command
+	c = s.NewCommand(shell.Command{
 		Use: "set", Short: "Set the AWS account for apps' resources", Args: shell.Between(0, 0),
 		Long: "Set the AWS region and access keys that the rack uses. The secret key is read\n" +
 			"from AWS_SECRET_ACCESS_KEY or from standard input; on a terminal, you are\n" +
@@ -69,10 +70,14 @@ func (s CLI) setAWSCommand() *cobra.Command {
 			"clear them, pass none.",
 		Example: "  slipway rack aws set --region eu-west-1 --access-key AK < secret\n" +
 			"  slipway rack aws set --region eu-west-1 --subnets subnet-0a1b2c3d,subnet-4e5f6a7b --security-groups sg-0a1b2c3d",
+		Check: func(ctx context.Context, _ []string) (err error) {
+			secret, err = s.readAWS(ctx, &at)
+			return err
+		},
+		Run: s.OnRack(func(ctx context.Context, call shell.Call) error {
+			return s.setAWS(ctx, call, at, secret, c.Flags().Changed("default"))
+		}),
 	})
-	c.RunE = func(cmd *cobra.Command, _ []string) error {
-		return s.setAWS(cmd.Context(), at, cmd.Flags().Changed("default"))
-	}
 	c.Flags().StringVar(&at.Region, "region", "", "region such as eu-west-1")
 	c.Flags().StringVar(&at.Endpoint, "endpoint", "", "URL of an AWS-compatible service (default: AWS)")
 	c.Flags().StringSliceVar(&at.Subnets, "subnets", nil, "subnets for databases and caches, or none")
@@ -84,10 +89,10 @@ func (s CLI) setAWSCommand() *cobra.Command {
 	return c
 }
 
-// setAWS sets the account. Its default stays as it is, unless chosen is set.
-func (s CLI) setAWS(ctx context.Context, at managed.Account, chosen bool) error {
+// readAWS checks and completes the account that the flags describe, and returns its secret key.
+func (s CLI) readAWS(ctx context.Context, at *managed.Account) (string, error) {
 	if at.Region == "" {
-		return shell.Usage("name the region with --region, such as --region eu-west-1")
+		return "", shell.Usage("name the region with --region, such as --region eu-west-1")
 	}
 	for _, list := range []*[]string{&at.Subnets, &at.SecurityGroups} {
 		if slices.Equal(*list, []string{"none"}) {
@@ -95,7 +100,7 @@ func (s CLI) setAWS(ctx context.Context, at managed.Account, chosen bool) error 
 		}
 	}
 	if err := at.Check(); err != nil {
-		return shell.Usage("%w", err)
+		return "", shell.Usage("%w", err)
 	}
 	secret := ""
 	if at.AccessKey == api.RoleKey {
@@ -105,15 +110,16 @@ func (s CLI) setAWS(ctx context.Context, at managed.Account, chosen bool) error 
 		if secret = s.Env["AWS_SECRET_ACCESS_KEY"]; secret == "" {
 			var err error
 			if secret, err = s.ReadSecret(ctx, "Secret key: "); err != nil {
-				return err
+				return "", err
 			}
 		}
 	}
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	now, err := rack.AWS(ctx)
+	return secret, nil
+}
+
+// setAWS sets the account. Its default stays as it is, unless chosen is set.
+func (s CLI) setAWS(ctx context.Context, c shell.Call, at managed.Account, secret string, chosen bool) error {
+	now, err := c.Rack.AWS(ctx)
 	if err != nil && api.CodeOf(err) != api.CodeNotFound {
 		return err
 	}
@@ -121,7 +127,7 @@ func (s CLI) setAWS(ctx context.Context, at managed.Account, chosen bool) error 
 		at.Default = now.Default
 	}
 	if err := s.Step("Trying the keys in "+at.Region, func() (string, error) {
-		now, err = rack.SetAWS(ctx, at, secret)
+		now, err = c.Rack.SetAWS(ctx, at, secret)
 		return "", err
 	}); err != nil {
 		return err
@@ -129,23 +135,15 @@ func (s CLI) setAWS(ctx context.Context, at managed.Account, chosen bool) error 
 	return s.Print(now, shell.Nothing)
 }
 
-func (s CLI) removeAWS(ctx context.Context, _ []string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	if err := s.Step("Removing the account", func() (string, error) { return "", rack.RemoveAWS(ctx) }); err != nil {
+func (s CLI) removeAWS(ctx context.Context, c shell.Call) error {
+	if err := s.Step("Removing the account", func() (string, error) { return "", c.Rack.RemoveAWS(ctx) }); err != nil {
 		return err
 	}
 	return s.Print(map[string]any{"removed": true}, shell.Nothing)
 }
 
-func (s CLI) showAWS(ctx context.Context, _ []string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	at, err := rack.AWS(ctx)
+func (s CLI) showAWS(ctx context.Context, c shell.Call) error {
+	at, err := c.Rack.AWS(ctx)
 	if err != nil {
 		return err
 	}

@@ -86,14 +86,10 @@ func (s CLI) buildCommand() *cobra.Command {
 			"same source, the upload is skipped.",
 		Example: "  slipway builds create\n" +
 			"  slipway builds create services/api -a api --build-args VERSION=2", Args: shell.Between(0, 1),
-		Run: func(ctx context.Context, args []string) error {
-			dir := shell.Directory(args)
-			rack, app, err := s.OpenIn(ctx, dir)
-			if err != nil {
-				return err
-			}
+		Run: s.OnAppIn(func(ctx context.Context, c shell.Call) error {
+			dir := shell.Directory(c.Args)
 			s.Quiet = f.id
-			b, err := s.Build(ctx, rack, app, dir, f)
+			b, err := s.Build(ctx, c.Rack, c.App, dir, f)
 			if err != nil {
 				return err
 			}
@@ -101,7 +97,7 @@ func (s CLI) buildCommand() *cobra.Command {
 				return s.Println(string(b.Release))
 			}
 			return s.Print(b, shell.Nothing)
-		},
+		}),
 	})
 	f.add(c.Flags())
 	return c

@@ -12,7 +12,7 @@ import (
 
 func (s CLI) buildsCommand() *cobra.Command {
 	limit := 0
-	list := func(ctx context.Context, _ []string) error { return s.listBuilds(ctx, limit) }
+	list := s.OnApp(func(ctx context.Context, c shell.Call) error { return s.listBuilds(ctx, c, limit) })
 	c := s.NewCommand(shell.Command{
 		Use: "builds", Short: "List builds, or build and test without deploying",
 		Example: "  slipway builds\n  slipway builds logs BABCDEFGHIJ",
@@ -29,26 +29,26 @@ func (s CLI) buildsCommand() *cobra.Command {
 			Long: "Show a build's details, including Slipway's notes on what it detected and what\n" +
 				"you should check. The default is the newest build.",
 			Example: "  slipway builds info BABCDEFGHIJ", Args: shell.Between(0, 1),
-			Run: func(ctx context.Context, args []string) error { return s.buildInfo(ctx, shell.First(args)) },
+			Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+				return s.buildInfo(ctx, c, shell.First(c.Args))
+			}),
 		}),
 		s.NewCommand(shell.Command{
 			Use: "logs [BUILD]", Names: shell.BuildNames, Short: "Print a build log", Example: "  slipway builds logs",
 			Long: "Print a build's log. If the build is still running, the command follows the log\n" +
 				"until the build finishes. The default is the newest build.",
 			Args: shell.Between(0, 1),
-			Run:  func(ctx context.Context, args []string) error { return s.buildLogs(ctx, shell.First(args)) },
+			Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+				return s.buildLogs(ctx, c, shell.First(c.Args))
+			}),
 		}),
 		s.exportBuildCommand(), s.importBuildCommand(),
 	)
 	return c
 }
 
-func (s CLI) listBuilds(ctx context.Context, limit int) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	builds, err := rack.Builds(ctx, app)
+func (s CLI) listBuilds(ctx context.Context, c shell.Call, limit int) error {
+	builds, err := c.Rack.Builds(ctx, c.App)
 	if err != nil {
 		return err
 	}
@@ -83,12 +83,8 @@ func buildStatus(b api.BuildInfo) string {
 	return string(b.Status)
 }
 
-func (s CLI) buildInfo(ctx context.Context, id string) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	b, err := rack.Build(ctx, app, id)
+func (s CLI) buildInfo(ctx context.Context, c shell.Call, id string) error {
+	b, err := c.Rack.Build(ctx, c.App, id)
 	if err != nil {
 		return err
 	}
@@ -104,12 +100,8 @@ func (s CLI) buildInfo(ctx context.Context, id string) error {
 	})
 }
 
-func (s CLI) buildLogs(ctx context.Context, id string) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	b, err := rack.Build(ctx, app, id)
+func (s CLI) buildLogs(ctx context.Context, c shell.Call, id string) error {
+	b, err := c.Rack.Build(ctx, c.App, id)
 	if err != nil {
 		return err
 	}
@@ -127,7 +119,7 @@ func (s CLI) buildLogs(ctx context.Context, id string) error {
 		}
 		return nil
 	}
-	return s.Follow(ctx, buildWork(app, &b), func(ctx context.Context) error {
-		return rack.WatchBuild(ctx, app, b.ID, !b.Status.Ended(), show)
+	return s.Follow(ctx, buildWork(c.App, &b), func(ctx context.Context) error {
+		return c.Rack.WatchBuild(ctx, c.App, b.ID, !b.Status.Ended(), show)
 	})
 }

@@ -22,26 +22,22 @@ func (s CLI) exportBuildCommand() *cobra.Command {
 			"the newest completed build. Environment variables are not included. Both\n" +
 			"Slipway and Convox racks can import the file.",
 		Example: "  slipway builds export BABCDEFGHIJ -f build.tgz\n  slipway builds export -a staging > build.tgz",
-		Run:     func(ctx context.Context, args []string) error { return s.exportBuild(ctx, shell.First(args), file) },
+		Check:   func(context.Context, []string) error { return s.CheckOutput(file) },
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			return s.exportBuild(ctx, c, shell.First(c.Args), file)
+		}),
 	})
 	c.Flags().StringVarP(&file, "file", "f", "", "file to write (default: standard output)")
 	return c
 }
 
-func (s CLI) exportBuild(ctx context.Context, id, file string) error {
-	if err := s.CheckOutput(file); err != nil {
-		return err
-	}
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
+func (s CLI) exportBuild(ctx context.Context, c shell.Call, id, file string) (err error) {
 	if id == "" {
-		if id, err = newestComplete(ctx, rack, app); err != nil {
+		if id, err = newestComplete(ctx, c.Rack, c.App); err != nil {
 			return err
 		}
 	}
-	write := func(w io.Writer) error { return rack.ExportBuild(ctx, app, id, w) }
+	write := func(w io.Writer) error { return c.Rack.ExportBuild(ctx, c.App, id, w) }
 	return s.WriteOutput(file, write, map[string]any{"build": id})
 }
 

@@ -18,12 +18,8 @@ func (s CLI) capacityCommand() *cobra.Command {
 			"slot, which is on the node with the most free memory.\n\n" +
 			"If the rack adds and removes a pool's machines automatically, the command also\n" +
 			"shows what the rack will do next, and why.",
-		Run: func(ctx context.Context, _ []string) error {
-			rack, err := s.Connect(ctx)
-			if err != nil {
-				return err
-			}
-			pools, err := rack.Capacity(ctx)
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			pools, err := c.Rack.Capacity(ctx)
 			if err != nil {
 				return err
 			}
@@ -31,9 +27,9 @@ func (s CLI) capacityCommand() *cobra.Command {
 				if err := s.PrintCapacity(pools); err != nil {
 					return err
 				}
-				return s.printNext(ctx, rack)
+				return s.printNext(ctx, c.Rack)
 			})
-		},
+		}),
 	})
 }
 

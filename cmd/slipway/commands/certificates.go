@@ -16,7 +16,7 @@ import (
 )
 
 func (s CLI) certificatesCommand() *cobra.Command {
-	list := func(ctx context.Context, _ []string) error { return s.listCertificates(ctx) }
+	list := s.OnRack(s.listCertificates)
 	c := s.NewCommand(shell.Command{
 		Use: "certs", Short: "Manage TLS certificates for apps' domains", Run: list,
 		Long: "List the TLS certificates for your apps' domains. If a domain has no\n" +
@@ -41,7 +41,9 @@ func (s CLI) certificatesCommand() *cobra.Command {
 			Long: "Remove a certificate. The routers stop using it immediately. If the rack\n" +
 				"requested the certificate and an active release still uses the domain, the rack\n" +
 				"requests a new one.",
-			Run: func(ctx context.Context, args []string) error { return s.removeCertificate(ctx, args[0]) },
+			Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+				return s.removeCertificate(ctx, c, c.Args[0])
+			}),
 		}),
 		s.NewCommand(shell.Command{
 			Use: "renew ID...", Short: "Renew certificates now", Args: shell.Between(1, -1),
@@ -50,7 +52,7 @@ func (s CLI) certificatesCommand() *cobra.Command {
 				"old certificates stay in use until the new ones are issued.\n\n" +
 				"CAs limit how often they issue a certificate for the same domain. Let's Encrypt\n" +
 				"allows 5 per week.",
-			Run: s.renewCertificates,
+			Run: s.OnRack(s.renewCertificates),
 		}),
 		s.NewCommand(shell.Command{
 			Use: "use ID SERVICE", Short: "Choose which certificate a service uses", Args: shell.Between(2, 2),
@@ -59,7 +61,7 @@ func (s CLI) certificatesCommand() *cobra.Command {
 			Long: "Tell the routers to prefer a certificate for a service's domains, regardless of\n" +
 				"the manifest. Your choice persists across deployments. To follow the manifest\n" +
 				"again, pass `auto` as the ID.",
-			Run: s.useCertificate,
+			Run: s.OnApp(s.useCertificate),
 		}),
 		s.issuerCommand(),
 		s.dnsCommand(),
@@ -67,12 +69,8 @@ func (s CLI) certificatesCommand() *cobra.Command {
 	return c
 }
 
-func (s CLI) listCertificates(ctx context.Context) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	certificates, err := rack.Certificates(ctx)
+func (s CLI) listCertificates(ctx context.Context, call shell.Call) error {
+	certificates, err := call.Rack.Certificates(ctx)
 	if err != nil {
 		return err
 	}
@@ -140,6 +138,8 @@ func certificateStatus(c *api.Certificate, now time.Time) string {
 func (s CLI) importCertificateCommand() *cobra.Command {
 	var chain string
 	var id bool
+	var bundle []byte
+	var password string
 	c := s.NewCommand(shell.Command{
 		Use: "import FILE [KEYFILE]", Short: "Import a certificate", Args: shell.Between(1, 2),
 		Long: "Import a certificate that you obtained elsewhere, along with its private key\n" +
@@ -150,13 +150,17 @@ func (s CLI) importCertificateCommand() *cobra.Command {
 			"rack does not renew imported certificates.",
 		Example: "  slipway rack certs import fullchain.pem privkey.pem\n" +
 			"  slipway rack certs import www.example.com.pfx < password",
-		Run: func(ctx context.Context, args []string) error {
+		Check: func(ctx context.Context, args []string) (err error) {
 			s.Quiet = id
 			if chain != "" {
 				args = append(args, chain)
 			}
-			return s.importCertificate(ctx, args)
+			bundle, password, err = s.readBundle(ctx, args)
+			return err
 		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return s.importCertificate(ctx, c, bundle, password)
+		}),
 	})
 	c.Flags().StringVar(&chain, "chain", "", "file with the CA certificates (the chain)")
 	c.Flags().BoolVar(&id, "id", false, "print only the ID of the certificate")
@@ -164,30 +168,28 @@ func (s CLI) importCertificateCommand() *cobra.Command {
 	return c
 }
 
-func (s CLI) importCertificate(ctx context.Context, files []string) error {
+// readBundle returns the contents of the files with a certificate and its key, and the password if they need one.
+func (s CLI) readBundle(ctx context.Context, files []string) (bundle []byte, password string, err error) {
 	var all [][]byte
 	for _, file := range files {
 		text, err := textfile.Read(file, shell.FileMax)
 		if err != nil {
-			return shell.Usage("read the certificate: %w", err)
+			return nil, "", shell.Usage("read the certificate: %w", err)
 		}
 		if !bytes.Contains(text, []byte("-----BEGIN ")) && len(files) > 1 {
-			return shell.Usage("%s is not in PEM; a PKCS#12 file has everything, so name only that", file)
+			return nil, "", shell.Usage("%s is not in PEM; a PKCS#12 file has everything, so name only that", file)
 		}
 		all = append(all, text)
 	}
-	bundle := bytes.Join(all, []byte("\n"))
-	password, err := s.readKeyPassword(ctx, bundle)
-	if err != nil {
-		return err
-	}
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
+	bundle = bytes.Join(all, []byte("\n"))
+	password, err = s.readKeyPassword(ctx, bundle)
+	return bundle, password, err
+}
+
+func (s CLI) importCertificate(ctx context.Context, c shell.Call, bundle []byte, password string) error {
 	var r api.Certificate
-	err = s.Step("Importing "+shell.OneLine(files[0]), func() (string, error) {
-		r, err = rack.ImportCertificate(ctx, bundle, password)
+	err := s.Step("Importing "+shell.OneLine(c.Args[0]), func() (_ string, err error) {
+		r, err = c.Rack.ImportCertificate(ctx, bundle, password)
 		return r.ID, err
 	})
 	if err != nil {
@@ -217,13 +219,9 @@ func (s CLI) readKeyPassword(ctx context.Context, bundle []byte) (string, error)
 	return strings.TrimSpace(password), err
 }
 
-func (s CLI) removeCertificate(ctx context.Context, id string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	err = s.Step("Removing certificate "+shell.OneLine(id), func() (string, error) {
-		return "", rack.RemoveCertificate(ctx, certificateID(id))
+func (s CLI) removeCertificate(ctx context.Context, c shell.Call, id string) error {
+	err := s.Step("Removing certificate "+shell.OneLine(id), func() (string, error) {
+		return "", c.Rack.RemoveCertificate(ctx, certificateID(id))
 	})
 	if err != nil {
 		return err
@@ -231,17 +229,13 @@ func (s CLI) removeCertificate(ctx context.Context, id string) error {
 	return s.Print(map[string]any{"id": id, "removed": true}, shell.Nothing)
 }
 
-func (s CLI) useCertificate(ctx context.Context, args []string) error {
-	id, service := certificateID(args[0]), args[1]
+func (s CLI) useCertificate(ctx context.Context, c shell.Call) error {
+	id, service := certificateID(c.Args[0]), c.Args[1]
 	if id == "auto" {
 		id = ""
 	}
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	err = s.Step("Choosing the certificate of "+shell.OneLine(service), func() (string, error) {
-		return "", rack.UseCertificate(ctx, app, api.ServiceName(service), id)
+	err := s.Step("Choosing the certificate of "+shell.OneLine(service), func() (string, error) {
+		return "", c.Rack.UseCertificate(ctx, c.App, api.ServiceName(service), id)
 	})
 	if err != nil {
 		return err
@@ -249,20 +243,16 @@ func (s CLI) useCertificate(ctx context.Context, args []string) error {
 	return s.Print(map[string]any{"service": service, "certificate": id}, shell.Nothing)
 }
 
-func (s CLI) renewCertificates(ctx context.Context, ids []string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	for _, id := range ids {
+func (s CLI) renewCertificates(ctx context.Context, c shell.Call) error {
+	for _, id := range c.Args {
 		err := s.Step("Requesting certificate "+shell.OneLine(id), func() (string, error) {
-			return "see: slipway rack certs", rack.RenewCertificate(ctx, certificateID(id))
+			return "see: slipway rack certs", c.Rack.RenewCertificate(ctx, certificateID(id))
 		})
 		if err != nil {
 			return err
 		}
 	}
-	return s.Print(map[string]any{"ids": ids, "requested": true}, shell.Nothing)
+	return s.Print(map[string]any{"ids": c.Args, "requested": true}, shell.Nothing)
 }
 
 // certificateText says whether a certificate is valid, what is in the way if not, and when something changes.

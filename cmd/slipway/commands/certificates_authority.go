@@ -11,7 +11,7 @@ import (
 
 func (s CLI) issuerCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
-		Use: "authority", Short: "Choose the ACME CA that issues the certificates", Run: s.showIssuer,
+		Use: "authority", Short: "Choose the ACME CA that issues the certificates", Run: s.OnRack(s.showIssuer),
 		Long: "Show the certificate authority (CA) that issues the certificates for your apps'\n" +
 			"domains. You can use any CA that supports ACME, such as Let's Encrypt.",
 		Example: "  slipway rack certs authority\n  slipway rack certs authority set --email ops@example.com",
@@ -21,27 +21,21 @@ func (s CLI) issuerCommand() *cobra.Command {
 		Loss: shell.Loses("The rack forgets the ACME CA, and renews no certificate any more."),
 		Long: "Stop requesting and renewing certificates. Existing certificates stay in use\n" +
 			"until they expire.",
-		Run: func(ctx context.Context, _ []string) error {
-			rack, err := s.Connect(ctx)
-			if err != nil {
-				return err
-			}
-			err = s.Step("Removing the ACME CA", func() (string, error) { return "", rack.RemoveCertificateAuthority(ctx) })
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			err := s.Step("Removing the ACME CA", func() (string, error) {
+				return "", c.Rack.RemoveCertificateAuthority(ctx)
+			})
 			if err != nil {
 				return err
 			}
 			return s.Print(map[string]any{"removed": true}, shell.Nothing)
-		},
+		}),
 	}))
 	return c
 }
 
-func (s CLI) showIssuer(ctx context.Context, _ []string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	a, err := rack.CertificateAuthority(ctx)
+func (s CLI) showIssuer(ctx context.Context, c shell.Call) error {
+	a, err := c.Rack.CertificateAuthority(ctx)
 	if err != nil {
 		return err
 	}
@@ -54,7 +48,9 @@ func (s CLI) showIssuer(ctx context.Context, _ []string) error {
 func (s CLI) setIssuerCommand() *cobra.Command {
 	var given api.CertificateAuthority
 	var roots string
-	c := s.NewCommand(shell.Command{
+	key := ""
+	var c *cobra.Command
+	c = s.NewCommand(shell.Command{
 		Use: "set", Short: "Request certificates from an ACME CA",
 		Long: "Have the rack request a certificate for each app domain from an ACME CA, and\n" +
 			"renew it before it expires. The CA is Let's Encrypt unless you pass\n" +
@@ -67,6 +63,22 @@ func (s CLI) setIssuerCommand() *cobra.Command {
 		Example: "  slipway rack certs authority set --email ops@example.com\n" +
 			"  slipway rack certs authority set --directory staging\n" +
 			"  slipway rack certs authority set --directory https://acme.example.com/directory --key-id K1 < key",
+		Check: func(ctx context.Context, _ []string) (err error) {
+			if roots != "" {
+				text, err := shell.ReadText(roots)
+				if err != nil {
+					return shell.Usage("read the roots: %w", err)
+				}
+				given.Roots = string(text)
+			}
+			if given.KeyID != "" {
+				key, err = s.ReadSecret(ctx, "Key: ")
+			}
+			return err
+		},
+		Run: s.OnRack(func(ctx context.Context, call shell.Call) error {
+			return s.setIssuer(ctx, call, given, key, c.Flags().Changed)
+		}),
 	})
 	flags := c.Flags()
 	flags.StringVar(&given.Directory, "directory", "",
@@ -74,35 +86,14 @@ func (s CLI) setIssuerCommand() *cobra.Command {
 	flags.StringVar(&given.Email, "email", "", "e-mail address for notices from the CA")
 	flags.StringVar(&roots, "roots", "", "file with the root certificates that verify the ACME directory")
 	flags.StringVar(&given.KeyID, "key-id", "", "key ID for external account binding, if the CA requires it")
-	c.RunE = func(c *cobra.Command, _ []string) error {
-		if roots != "" {
-			text, err := shell.ReadText(roots)
-			if err != nil {
-				return shell.Usage("read the roots: %w", err)
-			}
-			given.Roots = string(text)
-		}
-		key := ""
-		if given.KeyID != "" {
-			var err error
-			if key, err = s.ReadSecret(c.Context(), "Key: "); err != nil {
-				return err
-			}
-		}
-		return s.setIssuer(c.Context(), given, key, flags.Changed)
-	}
 	return c
 }
 
 // setIssuer changes the values that changed reports. The others stay, except those of another directory.
 func (s CLI) setIssuer(
-	ctx context.Context, given api.CertificateAuthority, key string, changed func(flag string) bool,
+	ctx context.Context, c shell.Call, given api.CertificateAuthority, key string, changed func(flag string) bool,
 ) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	old, err := rack.CertificateAuthority(ctx)
+	old, err := c.Rack.CertificateAuthority(ctx)
 	if err != nil && api.CodeOf(err) != api.CodeNotFound {
 		return err
 	}
@@ -120,7 +111,7 @@ func (s CLI) setIssuer(
 		next.KeyID = given.KeyID
 	}
 	err = s.Step("Setting the ACME CA", func() (string, error) {
-		next, err = rack.SetCertificateAuthority(ctx, next, key)
+		next, err = c.Rack.SetCertificateAuthority(ctx, next, key)
 		return next.Directory, err
 	})
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 const variablesMax = 16 << 10
 
 func (s CLI) dnsCommand() *cobra.Command {
-	list := func(ctx context.Context, _ []string) error { return s.listProviders(ctx) }
+	list := s.OnRack(s.listProviders)
 	c := s.NewCommand(shell.Command{
 		Use: "dns", Short: "Manage DNS providers for wildcard certificates", Run: list,
 		Long: "List the rack's DNS providers. You need a DNS provider for wildcard\n" +
@@ -37,30 +37,22 @@ func (s CLI) dnsCommand() *cobra.Command {
 			Example: "  slipway rack certs dns remove cloudflare",
 			Long: "Remove a DNS provider and its credentials from the rack. Existing certificates\n" +
 				"stay in use until they expire.",
-			Run: func(ctx context.Context, args []string) error {
-				rack, err := s.Connect(ctx)
-				if err != nil {
-					return err
-				}
-				err = s.Step("Removing "+shell.OneLine(args[0]), func() (string, error) {
-					return "", rack.RemoveDNSProvider(ctx, args[0])
+			Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+				err := s.Step("Removing "+shell.OneLine(c.Args[0]), func() (string, error) {
+					return "", c.Rack.RemoveDNSProvider(ctx, c.Args[0])
 				})
 				if err != nil {
 					return err
 				}
-				return s.Print(map[string]any{"name": args[0], "removed": true}, shell.Nothing)
-			},
+				return s.Print(map[string]any{"name": c.Args[0], "removed": true}, shell.Nothing)
+			}),
 		}),
 	)
 	return c
 }
 
-func (s CLI) listProviders(ctx context.Context) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	providers, err := rack.DNSProviders(ctx)
+func (s CLI) listProviders(ctx context.Context, c shell.Call) error {
+	providers, err := c.Rack.DNSProviders(ctx)
 	if err != nil {
 		return err
 	}
@@ -79,6 +71,7 @@ func (s CLI) listProviders(ctx context.Context) error {
 
 func (s CLI) setProviderCommand() *cobra.Command {
 	var domains []string
+	var variables map[string]string
 	c := s.NewCommand(shell.Command{
 		Use: "set PROVIDER [FILE]", Short: "Add a DNS provider, or update its credentials", Args: shell.Between(1, 2),
 		Long: "Give the rack access to your DNS provider, so that it can request wildcard\n" +
@@ -98,32 +91,39 @@ func (s CLI) setProviderCommand() *cobra.Command {
 			"manages.",
 		Example: "  slipway rack certs dns set cloudflare cloudflare.env\n" +
 			"  slipway rack certs dns set hetzner --domain example.com < hetzner.env",
-		Run: func(ctx context.Context, args []string) error { return s.setProvider(ctx, args, domains) },
+		Check: func(ctx context.Context, args []string) (err error) {
+			variables, err = s.readProviderVariables(ctx, args[1:])
+			return err
+		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return s.setProvider(ctx, c, variables, domains)
+		}),
 	})
 	c.Flags().StringSliceVar(&domains, "domain", nil, "domain that this provider manages, including its subdomains")
 	c.ValidArgsFunction = nil // files
 	return c
 }
 
-func (s CLI) setProvider(ctx context.Context, args, domains []string) error {
-	text, err := s.readVariables(ctx, args[1:])
+// readProviderVariables reads the variables of a DNS provider from the file in files, or from standard input.
+func (s CLI) readProviderVariables(ctx context.Context, files []string) (map[string]string, error) {
+	text, err := s.readVariables(ctx, files)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	variables, notes, err := dotenv.Parse(text)
 	if err != nil {
-		return shell.Usage("read the variables: %w", err)
+		return nil, shell.Usage("read the variables: %w", err)
 	}
 	for _, note := range notes {
 		s.Say("WARNING: %s", note)
 	}
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
+	return variables, nil
+}
+
+func (s CLI) setProvider(ctx context.Context, c shell.Call, variables map[string]string, domains []string) error {
 	var p api.DNSProvider
-	err = s.Step("Setting "+shell.OneLine(args[0]), func() (string, error) {
-		p, err = rack.SetDNSProvider(ctx, args[0], domains, variables)
+	err := s.Step("Setting "+shell.OneLine(c.Args[0]), func() (_ string, err error) {
+		p, err = c.Rack.SetDNSProvider(ctx, c.Args[0], domains, variables)
 		return "see: slipway rack certs", err
 	})
 	if err != nil {

@@ -20,7 +20,7 @@ func (s CLI) consoleCommand() *cobra.Command {
 		Long: "Print a link that signs you in to the web console. Open it in your browser\n" +
 			"within five minutes; it works only once. The console session has the same\n" +
 			"permissions as your token, and lasts up to twelve hours.",
-		Run: func(ctx context.Context, _ []string) error { return s.console(ctx, direct) },
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error { return s.console(ctx, c, direct) }),
 	})
 	c.Flags().BoolVar(&direct, "direct", false, "link directly to a server, even if the console is published")
 	c.AddCommand(
@@ -30,34 +30,30 @@ func (s CLI) consoleCommand() *cobra.Command {
 				"console.DOMAIN). The console gets a certificate the same way that apps do.\n" +
 				"Anyone who can reach your apps can then open its sign-in page.",
 			Example: "  slipway console publish\n  slipway console publish admin",
-			Run: func(ctx context.Context, args []string) error {
-				return s.publishConsole(ctx, "Publishing the console", cmp.Or(shell.First(args), "console"))
-			},
+			Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+				return s.publishConsole(ctx, c, "Publishing the console", cmp.Or(shell.First(c.Args), "console"))
+			}),
 		}),
 		s.NewCommand(shell.Command{
 			Use: "unpublish", Short: "Stop serving the console on the rack's domain",
 			Example: "  slipway console unpublish",
 			Long: "Stop serving the web console through the routers. It remains available on the\n" +
 				"servers' own port.",
-			Run: func(ctx context.Context, _ []string) error {
-				return s.publishConsole(ctx, "Taking the console off the routers", "")
-			},
+			Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+				return s.publishConsole(ctx, c, "Taking the console off the routers", "")
+			}),
 		}),
 	)
 	return c
 }
 
 // console prints the link. Its secret is after the #, which browsers do not send to servers.
-func (s CLI) console(ctx context.Context, direct bool) error {
-	rack, err := s.Connect(ctx)
+func (s CLI) console(ctx context.Context, c shell.Call, direct bool) error {
+	address, err := s.consoleAddress(ctx, c.Rack, direct)
 	if err != nil {
 		return err
 	}
-	address, err := s.consoleAddress(ctx, rack, direct)
-	if err != nil {
-		return err
-	}
-	link, err := rack.OpenConsole(ctx)
+	link, err := c.Rack.OpenConsole(ctx)
 	if err != nil {
 		return err
 	}
@@ -78,17 +74,13 @@ func (s CLI) consoleAddress(ctx context.Context, rack *client.Client, direct boo
 	return "https://" + host, err
 }
 
-func (s CLI) publishConsole(ctx context.Context, what, name string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
+func (s CLI) publishConsole(ctx context.Context, c shell.Call, what, name string) error {
 	var info api.RackInfo
-	err = s.Step(what, func() (string, error) {
-		if err := rack.PublishConsole(ctx, name); err != nil {
+	err := s.Step(what, func() (_ string, err error) {
+		if err := c.Rack.PublishConsole(ctx, name); err != nil {
 			return "", err
 		}
-		info, err = rack.Rack(ctx)
+		info, err = c.Rack.Rack(ctx)
 		return info.Console, err
 	})
 	if err != nil {

@@ -24,6 +24,7 @@ import (
 
 func (s CLI) cpCommand() *cobra.Command {
 	options := ""
+	var change func(*tar.Header) bool
 	c := s.NewCommand(shell.Command{
 		Use: "cp [PROCESS|SERVICE:]SOURCE [PROCESS|SERVICE:]TARGET", Short: "Copy files into and out of processes",
 		Long: "Copy a file or directory between this machine and a running process. If TARGET\n" +
@@ -31,34 +32,35 @@ func (s CLI) cpCommand() *cobra.Command {
 			"is the name of the copy.",
 		Example: "  slipway ps cp seed.sql web:/tmp/\n" +
 			"  slipway ps cp pabcdefghij:/var/log/app.log .", Args: shell.Between(2, 2),
-		Run: func(ctx context.Context, args []string) error {
-			from, remoteFrom := parsePlace(args[0])
-			to, remoteTo := parsePlace(args[1])
+		Check: func(_ context.Context, args []string) (err error) {
+			_, remoteFrom := parsePlace(args[0])
+			_, remoteTo := parsePlace(args[1])
 			if remoteFrom == remoteTo {
 				return shell.Usage("one of source and target must be in a process, as in web:/tmp, the other on this machine")
 			}
-			change, err := tarextra.Parse(options)
+			change, err = tarextra.Parse(options)
 			if err != nil {
 				return shell.Usage("%w", err)
 			}
 			if remoteFrom && options != "" {
 				return shell.Usage("--tar-extra applies only to copies into a process; leave it out")
 			}
-			rack, app, err := s.Open(ctx)
-			if err != nil {
-				return err
-			}
-			err = s.Step(fmt.Sprintf("Copying %s to %s", args[0], args[1]), func() (string, error) {
+			return nil
+		},
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			from, _ := parsePlace(c.Args[0])
+			to, remoteTo := parsePlace(c.Args[1])
+			err := s.Step(fmt.Sprintf("Copying %s to %s", c.Args[0], c.Args[1]), func() (string, error) {
 				if remoteTo {
-					return "", copyIn(ctx, rack, app, args[0], to, change)
+					return "", copyIn(ctx, c.Rack, c.App, c.Args[0], to, change)
 				}
-				return "", copyOut(ctx, rack, app, from, args[1])
+				return "", copyOut(ctx, c.Rack, c.App, from, c.Args[1])
 			})
 			if err != nil {
 				return err
 			}
-			return s.Print(map[string]string{"from": args[0], "to": args[1]}, shell.Nothing)
-		},
+			return s.Print(map[string]string{"from": c.Args[0], "to": c.Args[1]}, shell.Nothing)
+		}),
 	})
 	c.Flags().StringVar(&options, "tar-extra", "",
 		"tar options, separated by commas: --strip-components=N, --no-same-permissions, --no-same-owner")

@@ -33,28 +33,24 @@ func (s CLI) deployCommand() *cobra.Command {
 		Example: "  slipway deploy\n  slipway deploy -d \"fix the login\"\n  slipway deploy --image nginx --port 80 -a site\n" +
 			"  slipway deploy --dry-run\n  slipway deploy --rehearse\n  slipway deploy --attach",
 		Args: shell.Between(0, 1),
-		Run: func(ctx context.Context, args []string) error {
-			dir := shell.Directory(args)
-			rack, app, err := s.OpenIn(ctx, dir)
-			if err != nil {
-				return err
-			}
+		Run: s.OnAppIn(func(ctx context.Context, c shell.Call) error {
+			dir := shell.Directory(c.Args)
 			s.Quiet = f.id
 			if attach && f.rehearse {
 				return shell.Usage("--attach starts no deployment, so there is none to rehearse")
 			}
 			if attach {
-				return s.attachDeployment(ctx, rack, app, PromoteFlags{Wait: wait, id: f.id})
+				return s.attachDeployment(ctx, c.Rack, c.App, PromoteFlags{Wait: wait, id: f.id})
 			}
 			if image != "" {
-				return s.deployImage(ctx, rack, app, image, f, PromoteFlags{Wait: wait, id: f.id})
+				return s.deployImage(ctx, c.Rack, c.App, image, f, PromoteFlags{Wait: wait, id: f.id})
 			}
 			if dryRun {
-				return s.dryRun(ctx, rack, app, dir, f)
+				return s.dryRun(ctx, c.Rack, c.App, dir, f)
 			}
 			f.promote, f.create = true, true
-			return s.deploy(ctx, rack, app, dir, f, PromoteFlags{Wait: wait, id: f.id})
-		},
+			return s.deploy(ctx, c.Rack, c.App, dir, f, PromoteFlags{Wait: wait, id: f.id})
+		}),
 	})
 	f.add(c.Flags())
 	c.Flags().BoolVarP(&wait, "wait", "w", true, "wait for the deployment to finish")

@@ -142,13 +142,9 @@ func (s CLI) changeCommand(v shell.Command, change func(args []string) api.Manif
 		"or Compose file, the command updates that manifest and deploys a new release.\n" +
 		"If the manifest is in your source, the command changes nothing: it prints the\n" +
 		"lines for you to add, and exits with code 3."
-	v.Run = func(ctx context.Context, args []string) error {
-		rack, app, err := s.Open(ctx)
-		if err != nil {
-			return err
-		}
-		return s.changeManifest(ctx, rack, app, p, change(args))
-	}
+	v.Run = s.OnApp(func(ctx context.Context, c shell.Call) error {
+		return s.changeManifest(ctx, c.Rack, c.App, p, change(c.Args))
+	})
 	c := s.NewCommand(v)
 	c.Flags().BoolVarP(&p.Wait, "wait", "w", true, "wait for the deployment to finish")
 	return c

@@ -18,24 +18,20 @@ func (s CLI) deploymentsCommand() *cobra.Command {
 			"and author of each. For the details of a deployment, pass its release to\n" +
 			"`slipway why`, as in `slipway why v3`.",
 		Example: "  slipway deployments",
-		Run:     func(ctx context.Context, _ []string) error { return s.listDeployments(ctx, limit) },
+		Run:     s.OnApp(func(ctx context.Context, c shell.Call) error { return s.listDeployments(ctx, c, limit) }),
 	})
 	c.Flags().IntVarP(&limit, "limit", "l", 20, "maximum number to list; 0 lists all")
 	return c
 }
 
-func (s CLI) listDeployments(ctx context.Context, limit int) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	deployments, err := rack.Deployments(ctx, app)
+func (s CLI) listDeployments(ctx context.Context, c shell.Call, limit int) error {
+	deployments, err := c.Rack.Deployments(ctx, c.App)
 	if err != nil {
 		return err
 	}
 	deployments = shell.Newest(deployments, limit)
 	return s.Print(deployments, func() error {
-		releases, err := rack.Releases(ctx, app)
+		releases, err := c.Rack.Releases(ctx, c.App)
 		if err != nil {
 			return err
 		}

@@ -15,7 +15,7 @@ import (
 
 func (s CLI) domainsCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
-		Use: "domains", Short: "Manage apps' custom domains", Run: s.listDomains,
+		Use: "domains", Short: "Manage apps' custom domains", Run: s.OnRack(s.listDomains),
 		Long: "List the domains that apps are served on. For each domain, you see where its\n" +
 			"DNS record points and which certificate it has. If a domain does not point to\n" +
 			"the rack, you also see the DNS record to create. Pass -a to list only one app's\n" +
@@ -29,7 +29,7 @@ func (s CLI) domainsCommand() *cobra.Command {
 	})
 	c.AddCommand(
 		s.NewCommand(shell.Command{
-			Use: "list [HOST...]", Short: "List domains", Args: cobra.ArbitraryArgs, Run: s.listDomains,
+			Use: "list [HOST...]", Short: "List domains", Args: cobra.ArbitraryArgs, Run: s.OnRack(s.listDomains),
 			Long: "List domains, with the app that each one belongs to and since when. Pass host\n" +
 				"names to list only those.",
 			Example: "  slipway domains list\n  slipway domains list shop.customer.example",
@@ -43,25 +43,21 @@ func (s CLI) domainsCommand() *cobra.Command {
 				"To cancel a pending move, move the domain back to the app that currently has\n" +
 				"it.",
 			Example: "  slipway domains move www.example.com new-shop",
-			Run: func(ctx context.Context, args []string) error {
-				return s.moveDomain(ctx, args[0], api.AppName(args[1]))
-			},
+			Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+				return s.moveDomain(ctx, c, c.Args[0], api.AppName(c.Args[1]))
+			}),
 		}),
 	)
 	return c
 }
 
 // listDomains lists some host names, or all.
-func (s CLI) listDomains(ctx context.Context, hosts []string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
+func (s CLI) listDomains(ctx context.Context, c shell.Call) (err error) {
 	var domains []api.Domain
-	if len(hosts) > 0 {
-		domains, err = rack.FindDomains(ctx, api.AppName(s.AppFlag), hosts...)
+	if len(c.Args) > 0 {
+		domains, err = c.Rack.FindDomains(ctx, api.AppName(s.AppFlag), c.Args...)
 	} else {
-		domains, err = rack.CheckDomains(ctx, api.AppName(s.AppFlag))
+		domains, err = c.Rack.CheckDomains(ctx, api.AppName(s.AppFlag))
 	}
 	if err != nil {
 		return err
@@ -170,14 +166,11 @@ func remark(d api.Domain) string {
 	return ""
 }
 
-func (s CLI) moveDomain(ctx context.Context, host string, app api.AppName) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
+func (s CLI) moveDomain(ctx context.Context, c shell.Call, host string, app api.AppName) error {
 	var d api.Domain
-	err = s.Step(fmt.Sprintf("Moving %s to %s", shell.OneLine(host), shell.OneLine(string(app))), func() (string, error) {
-		d, err = rack.MoveDomain(ctx, host, app)
+	what := fmt.Sprintf("Moving %s to %s", shell.OneLine(host), shell.OneLine(string(app)))
+	err := s.Step(what, func() (_ string, err error) {
+		d, err = c.Rack.MoveDomain(ctx, host, app)
 		return "", err
 	})
 	if err != nil {

@@ -24,6 +24,7 @@ const (
 
 func (s CLI) addDomainsCommand() *cobra.Command {
 	var service, file string
+	var hosts []string
 	c := s.NewCommand(shell.Command{
 		Use: "add HOST...", Short: "Add domains to an app without deploying", Args: cobra.ArbitraryArgs,
 		Long: "Add custom domains to an app, such as your own domain or your customers'\n" +
@@ -33,9 +34,13 @@ func (s CLI) addDomainsCommand() *cobra.Command {
 			"If any domain is refused, none are added. Add a domain again to change its\n" +
 			"service, or to have its DNS record checked immediately.",
 		Example: "  slipway domains add shop.customer.example\n  slipway domains add --file customers.txt --service web",
-		Run: func(ctx context.Context, args []string) error {
-			return s.addDomains(ctx, api.ServiceName(service), args, file)
+		Check: func(ctx context.Context, args []string) (err error) {
+			hosts, err = s.hostsIn(ctx, args, file)
+			return err
 		},
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			return s.addDomains(ctx, c, api.ServiceName(service), hosts)
+		}),
 	})
 	c.Flags().StringVar(&service, "service", "",
 		"service that handles the requests (default: the main service, such as web)")
@@ -45,6 +50,7 @@ func (s CLI) addDomainsCommand() *cobra.Command {
 
 func (s CLI) removeDomainsCommand() *cobra.Command {
 	var file string
+	var hosts []string
 	c := s.NewCommand(shell.Command{
 		Use: "remove HOST...", Short: "Remove domains from an app", Args: cobra.ArbitraryArgs,
 		Loss: s.appLoses("stops answering for these host names, and other apps can take them."),
@@ -52,24 +58,20 @@ func (s CLI) removeDomainsCommand() *cobra.Command {
 			"have one of the domains, none are removed. Their certificates are kept until\n" +
 			"they expire.",
 		Example: "  slipway domains remove shop.customer.example",
-		Run:     func(ctx context.Context, args []string) error { return s.removeDomains(ctx, args, file) },
+		Check: func(ctx context.Context, args []string) (err error) {
+			hosts, err = s.hostsIn(ctx, args, file)
+			return err
+		},
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error { return s.removeDomains(ctx, c, hosts) }),
 	})
 	c.Flags().StringVar(&file, "file", "", "file with one domain per line, or - for standard input")
 	return c
 }
 
-func (s CLI) addDomains(ctx context.Context, service api.ServiceName, args []string, file string) error {
-	hosts, err := s.hostsIn(ctx, args, file)
-	if err != nil {
-		return err
-	}
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
+func (s CLI) addDomains(ctx context.Context, c shell.Call, service api.ServiceName, hosts []string) error {
 	var domains []api.Domain
-	err = s.Step(fmt.Sprintf("Adding %s to %s", nameHosts(hosts), app), func() (string, error) {
-		domains, err = rack.AddDomains(ctx, app, service, hosts...)
+	err := s.Step(fmt.Sprintf("Adding %s to %s", nameHosts(hosts), c.App), func() (_ string, err error) {
+		domains, err = c.Rack.AddDomains(ctx, c.App, service, hosts...)
 		return "", err
 	})
 	if err != nil {
@@ -77,23 +79,15 @@ func (s CLI) addDomains(ctx context.Context, service api.ServiceName, args []str
 	}
 	return s.Print(domains, func() error {
 		if len(domains) > shownMax {
-			return s.Println("next: slipway domains -a " + string(app))
+			return s.Println("next: slipway domains -a " + string(c.App))
 		}
 		return s.printDomains(domains)
 	})
 }
 
-func (s CLI) removeDomains(ctx context.Context, args []string, file string) error {
-	hosts, err := s.hostsIn(ctx, args, file)
-	if err != nil {
-		return err
-	}
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	err = s.Step(fmt.Sprintf("Removing %s from %s", nameHosts(hosts), app), func() (string, error) {
-		return "", rack.RemoveDomains(ctx, app, hosts...)
+func (s CLI) removeDomains(ctx context.Context, c shell.Call, hosts []string) error {
+	err := s.Step(fmt.Sprintf("Removing %s from %s", nameHosts(hosts), c.App), func() (string, error) {
+		return "", c.Rack.RemoveDomains(ctx, c.App, hosts...)
 	})
 	if err != nil {
 		return err

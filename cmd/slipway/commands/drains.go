@@ -15,7 +15,7 @@ import (
 
 func (s CLI) drainsCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
-		Use: "drains", Short: "Send apps' logs to other services", Run: s.listDrains,
+		Use: "drains", Short: "Send apps' logs to other services", Run: s.OnRack(s.listDrains),
 		Long: "List the log drains. A log drain sends apps' logs to a syslog server or a\n" +
 			"logging service. While the target is unreachable, the logs are queued on the\n" +
 			"nodes. Passwords and tokens are never shown.",
@@ -24,7 +24,7 @@ func (s CLI) drainsCommand() *cobra.Command {
 	})
 	c.AddCommand(
 		s.NewCommand(shell.Command{
-			Use: "list", Short: "List log drains", Run: s.listDrains, Example: "  slipway rack drains list --json",
+			Use: "list", Short: "List log drains", Run: s.OnRack(s.listDrains), Example: "  slipway rack drains list --json",
 			Long: "List the log drains. The columns show how much each drain has sent since the\n" +
 				"nodes' agents started, how much is queued, and how much was dropped. If only\n" +
 				"some nodes have a problem, those nodes get their own rows.",
@@ -34,7 +34,7 @@ func (s CLI) drainsCommand() *cobra.Command {
 			Use: "remove NAME", Short: "Remove a log drain", Args: shell.Between(1, 1),
 			Loss:  shell.Loses("The rack forgets log drain %s with its login. Lines that wait for it are not sent."),
 			Names: shell.DrainNames, Example: "  slipway rack drains remove logs-example-com",
-			Long: "Remove a log drain. Log lines that are still queued for it are not sent.", Run: s.removeDrain,
+			Long: "Remove a log drain. Log lines that are still queued for it are not sent.", Run: s.OnRack(s.removeDrain),
 		}),
 		s.NewCommand(shell.Command{
 			Use: "test NAME", Short: "Send a test log line from every node", Args: shell.Between(1, 1),
@@ -42,7 +42,7 @@ func (s CLI) drainsCommand() *cobra.Command {
 			Long: "Send a test log line from every node to a log drain's target, and report any\n" +
 				"errors. Syslog servers do not acknowledge messages, so check on the server that\n" +
 				"the line arrived.",
-			Run: s.testDrain,
+			Run: s.OnRack(s.testDrain),
 		}),
 	)
 	return c
@@ -52,6 +52,7 @@ func (s CLI) addDrainCommand() *cobra.Command {
 	var name, roots string
 	var headers []string
 	var own, info bool
+	var target api.DrainTarget
 	c := s.NewCommand(shell.Command{
 		Use: "add URL", Short: "Add or replace a log drain", Args: shell.Between(1, 1),
 		Long: "Send the logs of all apps to an external service, or only one app's logs with\n" +
@@ -74,9 +75,16 @@ func (s CLI) addDrainCommand() *cobra.Command {
 		Example: "  slipway rack drains add syslog+tls://logs.example.com:6514 -a shop\n" +
 			"  slipway rack drains add https://http-intake.logs.datadoghq.com/api/v2/logs --header DD-API-KEY < key\n" +
 			"  slipway rack drains add https://loki.example.com/loki/api/v1/push --name loki",
-		Run: func(ctx context.Context, args []string) error {
-			return s.addDrain(ctx, args[0], name, headers, roots, own, info)
+		Check: func(ctx context.Context, args []string) (err error) {
+			if own && s.AppFlag != "" {
+				return shell.Usage("use either --rack-lines or -a: the logs of the rack belong to no app")
+			}
+			target, err = s.drainTarget(ctx, args[0], headers, roots, info)
+			return err
 		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return s.addDrain(ctx, c, name, target, own)
+		}),
 	})
 	c.Flags().StringVar(&name, "name", "", "name of the log drain (default: based on the host name)")
 	c.Flags().StringArrayVar(&headers, "header", nil, "HTTP header to send, as \"Name: value\"; may be repeated")
@@ -87,35 +95,35 @@ func (s CLI) addDrainCommand() *cobra.Command {
 	return c
 }
 
-func (s CLI) addDrain(ctx context.Context, url, name string, headers []string, roots string, own, info bool) error {
-	if own && s.AppFlag != "" {
-		return shell.Usage("use either --rack-lines or -a: the logs of the rack belong to no app")
-	}
+// drainTarget returns the destination that the command line of `rack drains add` describes.
+func (s CLI) drainTarget(
+	ctx context.Context, url string, headers []string, roots string, info bool,
+) (api.DrainTarget, error) {
 	target, err := s.readDrainTarget(ctx, url, headers)
 	if err != nil {
-		return err
+		return target, err
 	}
 	target.StderrInfo = info
 	if roots != "" {
 		text, err := shell.ReadText(roots)
 		if err != nil {
-			return shell.Usage("read the certificates: %w", err)
+			return target, shell.Usage("read the certificates: %w", err)
 		}
 		target.Roots = string(text)
 	}
 	if _, err := endpoint.Of(target); err != nil {
-		return shell.Usage("%w", err)
+		return target, shell.Usage("%w", err)
 	}
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
+	return target, nil
+}
+
+func (s CLI) addDrain(ctx context.Context, c shell.Call, name string, target api.DrainTarget, own bool) error {
 	var d api.Drain
-	err = s.Step("Adding log drain to "+shell.OneLine(endpoint.Public(target)), func() (string, error) {
+	err := s.Step("Adding log drain to "+shell.OneLine(endpoint.Public(target)), func() (_ string, err error) {
 		if own {
-			d, err = rack.PutRackDrain(ctx, name, target)
+			d, err = c.Rack.PutRackDrain(ctx, name, target)
 		} else {
-			d, err = rack.PutDrain(ctx, name, api.AppName(s.AppFlag), target)
+			d, err = c.Rack.PutDrain(ctx, name, api.AppName(s.AppFlag), target)
 		}
 		return d.Name, err
 	})
@@ -152,12 +160,8 @@ func (s CLI) readDrainTarget(ctx context.Context, url string, headers []string) 
 	return t, nil
 }
 
-func (s CLI) listDrains(ctx context.Context, _ []string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	drains, err := rack.Drains(ctx)
+func (s CLI) listDrains(ctx context.Context, c shell.Call) error {
+	drains, err := c.Rack.Drains(ctx)
 	if err != nil {
 		return err
 	}
@@ -206,26 +210,18 @@ func countCells(c api.DrainCounts) []string {
 	return []string{fmt.Sprint(c.Sent), c.Waiting.String(), fmt.Sprint(c.Dropped), c.Problem}
 }
 
-func (s CLI) removeDrain(ctx context.Context, args []string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	err = s.Step("Removing log drain "+shell.OneLine(args[0]), func() (string, error) {
-		return "", rack.RemoveDrain(ctx, args[0])
+func (s CLI) removeDrain(ctx context.Context, c shell.Call) error {
+	err := s.Step("Removing log drain "+shell.OneLine(c.Args[0]), func() (string, error) {
+		return "", c.Rack.RemoveDrain(ctx, c.Args[0])
 	})
 	if err != nil {
 		return err
 	}
-	return s.Print(map[string]any{"name": args[0], "removed": true}, shell.Nothing)
+	return s.Print(map[string]any{"name": c.Args[0], "removed": true}, shell.Nothing)
 }
 
-func (s CLI) testDrain(ctx context.Context, args []string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	nodes, err := rack.TestDrain(ctx, args[0])
+func (s CLI) testDrain(ctx context.Context, c shell.Call) error {
+	nodes, err := c.Rack.TestDrain(ctx, c.Args[0])
 	if err != nil {
 		return err
 	}

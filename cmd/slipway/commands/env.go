@@ -26,7 +26,7 @@ type envFlags struct {
 
 func (s CLI) envCommand() *cobra.Command {
 	release := ""
-	list := func(ctx context.Context, _ []string) error { return s.printEnv(ctx, release) }
+	list := s.OnApp(func(ctx context.Context, c shell.Call) error { return s.printEnv(ctx, c, release) })
 	c := s.NewCommand(shell.Command{
 		Use: "env", Short: "Show and change an app's environment variables", Run: list,
 		Long: "Print the app's environment variables, as of its newest release. Use the\n" +
@@ -49,7 +49,7 @@ func (s CLI) envCommand() *cobra.Command {
 		s.NewCommand(shell.Command{
 			Use: "get NAME", Short: "Print one variable", Long: "Print only the value of one environment variable.",
 			Example: "  slipway env get DATABASE_URL", Args: shell.Between(1, 1),
-			Run: func(ctx context.Context, args []string) error { return s.getEnv(ctx, release, args[0]) },
+			Run: s.OnApp(func(ctx context.Context, c shell.Call) error { return s.getEnv(ctx, c, release, c.Args[0]) }),
 		}),
 		s.envSetCommand(&release), s.envUnsetCommand(&release), s.envEditCommand(&release),
 		s.sharedEnvCommand(),
@@ -68,6 +68,7 @@ func (f *envFlags) add(c *cobra.Command) {
 
 func (s CLI) envSetCommand(release *string) *cobra.Command {
 	f := envFlags{release: release}
+	var set map[string]string
 	c := s.NewCommand(shell.Command{
 		Use: "set [NAME=VALUE...]", Short: "Set environment variables", Args: shell.Between(0, -1),
 		Long: "Set environment variables. This creates a new release. Pass --promote to deploy\n" +
@@ -88,20 +89,26 @@ func (s CLI) envSetCommand(release *string) *cobra.Command {
 			"If two people change variables at the same time, both changes are kept. To have\n" +
 			"your change refused instead when there is a newer release, pass --if-release.",
 		Example: "  slipway env set KEY=value OTHER=value --promote\n  slipway env set --replace < .env\n  slipway env set KEY=value --if-release v4",
-		Run: func(ctx context.Context, args []string) error {
-			set, err := s.variables(ctx, args, f.allowEmpty)
-			if err != nil {
+		Check: func(ctx context.Context, args []string) (err error) {
+			set, err = s.variables(ctx, args, f.allowEmpty)
+			switch {
+			case err != nil || len(set) > 0:
 				return err
+			case !f.replace:
+				return shell.Usage("name at least one variable")
+			case !f.allowEmpty:
+				return shell.Usage("you gave no variables, and --replace would remove all; nothing was changed; " +
+					"to remove all, add --allow-empty")
 			}
+			return nil
+		},
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
 			what := "Setting " + strings.Join(slices.Sorted(maps.Keys(set)), ", ")
-			if len(set) == 0 && f.replace {
-				if !f.allowEmpty {
-					return shell.Usage("you gave no variables, and --replace would remove all; nothing was changed; to remove all, add --allow-empty")
-				}
+			if len(set) == 0 {
 				what = "Removing all variables"
 			}
-			return s.changeEnv(ctx, what, client.EnvChange{Set: set, Replace: f.replace}, f)
-		},
+			return s.changeEnv(ctx, c, what, client.EnvChange{Set: set, Replace: f.replace}, f)
+		}),
 	})
 	f.add(c)
 	c.Flags().StringVar(release, "parent-release", "", "Convox's name for --release")
@@ -119,9 +126,9 @@ func (s CLI) envUnsetCommand(release *string) *cobra.Command {
 		Long: "Remove environment variables. This creates a new release. Pass --promote to\n" +
 			"deploy it right away, or run `slipway promote` later.",
 		Example: "  slipway env unset KEY --promote", Args: shell.Between(1, -1),
-		Run: func(ctx context.Context, args []string) error {
-			return s.changeEnv(ctx, "Unsetting "+strings.Join(args, ", "), client.EnvChange{Unset: args}, f)
-		},
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			return s.changeEnv(ctx, c, "Unsetting "+strings.Join(c.Args, ", "), client.EnvChange{Unset: c.Args}, f)
+		}),
 	})
 	f.add(c)
 	return c
@@ -175,34 +182,30 @@ func (f envFlags) parent() string {
 }
 
 // changeEnv creates a release with a changed environment, and deploys it if the flags say so.
-func (s CLI) changeEnv(ctx context.Context, what string, change client.EnvChange, f envFlags) error {
+func (s CLI) changeEnv(ctx context.Context, c shell.Call, what string, change client.EnvChange, f envFlags) error {
 	if len(change.Set)+len(change.Unset) == 0 && !change.Replace && change.Build == "" {
 		return shell.Usage("name at least one variable")
 	}
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
 	s.Quiet, change.IfRelease, change.Parent = f.id, f.ifRelease, f.parent()
 	var r api.ReleaseInfo
-	err = s.Step(what, func() (string, error) {
-		r, err = rack.SetEnv(ctx, app, change)
+	err := s.Step(what, func() (_ string, err error) {
+		r, err = c.Rack.SetEnv(ctx, c.App, change)
 		return "", err
 	})
 	if err != nil {
 		return err
 	}
-	s.Say("Release: %s", s.nameRelease(ctx, rack, app, r.ID))
+	s.Say("Release: %s", s.nameRelease(ctx, c.Rack, c.App, r.ID))
 	if f.promote {
-		return s.deployEnv(ctx, rack, app, r.ID, f)
+		return s.deployEnv(ctx, c.Rack, c.App, r.ID, f)
 	}
 	if f.id {
 		return s.Println(string(r.ID))
 	}
 	return s.Print(r, func() error {
-		details, _ := rack.Release(ctx, app, string(r.ID)) // the deployment has the warnings too
+		details, _ := c.Rack.Release(ctx, c.App, string(r.ID)) // the deployment has the warnings too
 		s.warnOfVariables(details, change.Set)
-		s.adviseDeployment(ctx, rack, app, r, details)
+		s.adviseDeployment(ctx, c.Rack, c.App, r, details)
 		return nil
 	})
 }
@@ -299,12 +302,8 @@ func (s CLI) printNewerBuild(
 	return err
 }
 
-func (s CLI) printEnv(ctx context.Context, release string) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	env, _, err := rack.Env(ctx, app, release)
+func (s CLI) printEnv(ctx context.Context, c shell.Call, release string) error {
+	env, _, err := c.Rack.Env(ctx, c.App, release)
 	if err != nil {
 		return err
 	}
@@ -320,18 +319,14 @@ func (s CLI) printEnv(ctx context.Context, release string) error {
 	})
 }
 
-func (s CLI) getEnv(ctx context.Context, release, name string) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	env, _, err := rack.Env(ctx, app, release)
+func (s CLI) getEnv(ctx context.Context, c shell.Call, release, name string) error {
+	env, _, err := c.Rack.Env(ctx, c.App, release)
 	if err != nil {
 		return err
 	}
 	value, ok := env[name]
 	if !ok {
-		return api.NotFoundSee("environment variable", name, slices.Sorted(maps.Keys(env)), "slipway env -a "+string(app))
+		return api.NotFoundSee("environment variable", name, slices.Sorted(maps.Keys(env)), "slipway env -a "+string(c.App))
 	}
 	return s.Print(map[string]string{name: value}, func() error { return s.Println(value) })
 }

@@ -21,6 +21,7 @@ import (
 
 func (s CLI) envEditCommand(release *string) *cobra.Command {
 	f := envFlags{release: release}
+	var editor []string
 	c := s.NewCommand(shell.Command{
 		Use: "edit", Short: "Edit environment variables in your editor",
 		Long: "Open the app's environment variables in $EDITOR as a .env file: one NAME=VALUE\n" +
@@ -29,22 +30,21 @@ func (s CLI) envEditCommand(release *string) *cobra.Command {
 			"Only the variables that you add, change or remove are updated, so changes that\n" +
 			"other people make while you are editing are kept.",
 		Example: "  EDITOR=vim slipway env edit --promote",
-		Run:     func(ctx context.Context, _ []string) error { return s.editEnv(ctx, f) },
+		Check: func(context.Context, []string) error {
+			editor = editorCommand(runtime.GOOS, s.Env)
+			if len(editor) == 0 {
+				return shell.Usage("no editor is set; set the variable EDITOR")
+			}
+			return nil
+		},
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error { return s.editEnv(ctx, c, editor, f) }),
 	})
 	f.add(c)
 	return c
 }
 
-func (s CLI) editEnv(ctx context.Context, f envFlags) error {
-	editor := editorCommand(runtime.GOOS, s.Env)
-	if len(editor) == 0 {
-		return shell.Usage("no editor is set; set the variable EDITOR")
-	}
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	env, _, err := rack.Env(ctx, app, *f.release)
+func (s CLI) editEnv(ctx context.Context, c shell.Call, editor []string, f envFlags) error {
+	env, _, err := c.Rack.Env(ctx, c.App, *f.release)
 	if err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func (s CLI) editEnv(ctx context.Context, f envFlags) error {
 		return s.Print(map[string]any{"changed": false}, shell.Nothing)
 	}
 	names := slices.Sorted(maps.Keys(change.Set))
-	return s.changeEnv(ctx, "Changing "+strings.Join(append(names, change.Unset...), ", "), change, f)
+	return s.changeEnv(ctx, c, "Changing "+strings.Join(append(names, change.Unset...), ", "), change, f)
 }
 
 // editorCommand returns the command that edits the file that follows it; nil if the user has no editor.

@@ -25,8 +25,9 @@ func (s CLI) sharedEnvCommand() *cobra.Command {
 			"`slipway env set KEY=@shared:NAME`. If the app's team and the rack both have a\n" +
 			"variable with that name, the team's variable wins.",
 		Example: "  slipway env shared\n  slipway env shared set SMTP_PASSWORD=secret --team shop",
-		Run:     func(ctx context.Context, _ []string) error { return s.listSharedEnv(ctx) },
+		Run:     s.OnRack(s.listSharedEnv),
 	})
+	var values map[string]string
 	set := s.NewCommand(shell.Command{
 		Use: "set [NAME=VALUE...]", Short: "Set shared variables", Args: shell.Between(0, -1),
 		Long: "Set shared variables for a team's apps or, if you are an admin, for all apps.\n" +
@@ -35,13 +36,13 @@ func (s CLI) sharedEnvCommand() *cobra.Command {
 			"stops if a deployment fails. Apps with gates (see `slipway pipeline`) are\n" +
 			"skipped.",
 		Example: "  slipway env shared set SMTP_PASSWORD=secret --team shop",
-		Run: func(ctx context.Context, args []string) error {
-			values, err := s.variables(ctx, args, false)
-			if err != nil {
-				return err
-			}
-			return s.setSharedEnv(ctx, api.TeamName(team), values, wait)
+		Check: func(ctx context.Context, args []string) (err error) {
+			values, err = s.variables(ctx, args, false)
+			return err
 		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return s.setSharedEnv(ctx, c, api.TeamName(team), values, wait)
+		}),
 	})
 	set.Flags().BoolVarP(&wait, "wait", "w", true, "wait until the apps have the new values")
 	unset := s.NewCommand(shell.Command{
@@ -49,19 +50,15 @@ func (s CLI) sharedEnvCommand() *cobra.Command {
 		Long:    "Remove a shared variable. The variable must not be in use by any app.",
 		Example: "  slipway env shared unset SMTP_PASSWORD --team shop",
 		Loss:    shell.Loses("The value of %s is removed for good."),
-		Run: func(ctx context.Context, args []string) error {
-			rack, err := s.Connect(ctx)
-			if err != nil {
-				return err
-			}
-			err = s.Step("Unsetting "+shell.OneLine(args[0]), func() (string, error) {
-				return "", rack.RemoveSharedVariable(ctx, api.TeamName(team), args[0])
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			err := s.Step("Unsetting "+shell.OneLine(c.Args[0]), func() (string, error) {
+				return "", c.Rack.RemoveSharedVariable(ctx, api.TeamName(team), c.Args[0])
 			})
 			if err != nil {
 				return err
 			}
-			return s.Print(map[string]string{"removed": args[0]}, shell.Nothing)
-		},
+			return s.Print(map[string]string{"removed": c.Args[0]}, shell.Nothing)
+		}),
 	})
 	for _, one := range []*cobra.Command{set, unset} {
 		one.Flags().StringVar(&team, "team", "", "team whose apps can use the variable (default: the whole rack)")
@@ -70,12 +67,8 @@ func (s CLI) sharedEnvCommand() *cobra.Command {
 	return c
 }
 
-func (s CLI) listSharedEnv(ctx context.Context) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	all, err := rack.SharedVariables(ctx)
+func (s CLI) listSharedEnv(ctx context.Context, c shell.Call) error {
+	all, err := c.Rack.SharedVariables(ctx)
 	if err != nil {
 		return err
 	}
@@ -89,18 +82,16 @@ func (s CLI) listSharedEnv(ctx context.Context) error {
 	})
 }
 
-func (s CLI) setSharedEnv(ctx context.Context, team api.TeamName, values map[string]string, wait bool) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
+func (s CLI) setSharedEnv(
+	ctx context.Context, c shell.Call, team api.TeamName, values map[string]string, wait bool,
+) (err error) {
 	names := slices.Sorted(maps.Keys(values))
 	if len(names) == 0 {
 		return shell.Usage("name at least one variable")
 	}
 	for _, name := range names {
 		err := s.Step("Setting "+shell.OneLine(name), func() (string, error) {
-			return "apps use it as " + api.SharedPrefix + name, rack.PutSharedVariable(ctx, team, name, values[name])
+			return "apps use it as " + api.SharedPrefix + name, c.Rack.PutSharedVariable(ctx, team, name, values[name])
 		})
 		if err != nil {
 			return err
@@ -108,7 +99,7 @@ func (s CLI) setSharedEnv(ctx context.Context, team api.TeamName, values map[str
 	}
 	for _, name := range names {
 		if wait {
-			err = cmp.Or(err, s.awaitSharedEnv(ctx, rack, team, api.SharedPrefix+name))
+			err = cmp.Or(err, s.awaitSharedEnv(ctx, c.Rack, team, api.SharedPrefix+name))
 		}
 	}
 	if err != nil {

@@ -21,28 +21,29 @@ func (s CLI) execCommand() *cobra.Command {
 			"shell. If you pass the whole command as one quoted string, it is split into\n" +
 			"words the same way as a command in a manifest.",
 		Example: "  slipway exec web\n  slipway exec pabcdefghij -- cat /etc/hosts", Args: shell.Between(1, -1),
-		Run: func(ctx context.Context, args []string) error {
+		Check: func(_ context.Context, args []string) error {
 			if len(args) == 1 && shell.Terminal(s.In) == nil {
 				return shell.Usage("without a terminal, exec needs a command: slipway exec %s -- COMMAND", args[0])
-			} else if len(args) == 1 {
-				args = append(args, "sh")
 			}
-			rack, app, err := s.Open(ctx)
-			if err != nil {
-				return err
+			return nil
+		},
+		Run: s.OnApp(func(ctx context.Context, call shell.Call) error {
+			if len(call.Args) == 1 {
+				call.Args = append(call.Args, "sh")
 			}
-			words, err := commandLine(args[1:])
+			words, err := commandLine(call.Args[1:])
 			if err != nil {
 				return err
 			}
 			c := s.Console()
 			// The name may be a process or a service; the rack finds out which.
 			e := client.Exec{
-				Process: api.ProcessID(args[0]), Service: api.ServiceName(args[0]), Command: words, TTY: c.TTY, Size: c.Size,
+				Process: api.ProcessID(call.Args[0]), Service: api.ServiceName(call.Args[0]),
+				Command: words, TTY: c.TTY, Size: c.Size,
 			}
 			return s.AttachStreams(ctx, c, func(ctx context.Context, streams client.Streams) (int, error) {
-				return rack.Exec(ctx, app, e, streams)
+				return call.Rack.Exec(ctx, call.App, e, streams)
 			})
-		},
+		}),
 	})
 }

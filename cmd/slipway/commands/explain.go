@@ -18,17 +18,13 @@ func (s CLI) explainCommand() *cobra.Command {
 			"each placement rule excludes and why, the scores of the best remaining nodes,\n" +
 			"and how many more copies would fit.",
 		Example: "  slipway nodes explain web\n  slipway nodes explain web -a hello --json", Args: shell.Between(1, 1),
-		Run: func(ctx context.Context, args []string) error {
-			rack, app, err := s.Open(ctx)
-			if err != nil {
-				return err
-			}
-			e, err := rack.Explain(ctx, app, api.ServiceName(args[0]))
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			e, err := c.Rack.Explain(ctx, c.App, api.ServiceName(c.Args[0]))
 			if err != nil {
 				return err
 			}
 			return s.Print(e, func() error { return s.PrintExplanation(e) })
-		},
+		}),
 	})
 }
 

@@ -29,19 +29,19 @@ func (s CLI) connectionCommands() []*cobra.Command {
 			Loss:    s.appLoses("stops following its repository, and loses its previews with their data."),
 			Long: "Stop deploying from the app's git repository, and remove the app's previews.\n" +
 				"The app itself keeps running.",
-			Run: func(ctx context.Context, _ []string) error {
-				return s.changeGit(ctx, "Disconnecting", (*client.Client).DisconnectGit)
-			},
+			Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+				return s.changeGit(ctx, c, "Disconnecting", (*client.Client).DisconnectGit)
+			}),
 		}),
 		s.NewCommand(shell.Command{
 			Use: "list", Short: "List the apps that are connected to a repository",
-			Example: "  slipway git list", Run: s.listGit,
+			Example: "  slipway git list", Run: s.OnRack(s.listGit),
 			Long: "List the apps that are connected to a git repository, with each app's latest\n" +
 				"commit and whether it was deployed.",
 		}),
 		s.NewCommand(shell.Command{
 			Use: "runs", Short: "Show the deployment result of recent commits",
-			Example: "  slipway git runs -a shop", Run: s.listRuns,
+			Example: "  slipway git runs -a shop", Run: s.OnApp(s.listRuns),
 			Long: "Show the app's git connection, and what happened to the recent commits on its\n" +
 				"branch and in its pull requests.",
 		}),
@@ -51,27 +51,24 @@ func (s CLI) connectionCommands() []*cobra.Command {
 func (s CLI) pauseGitCommand(paused bool, verb, short, long string) *cobra.Command {
 	return s.NewCommand(shell.Command{
 		Use: verb, Short: short, Long: long, Example: "  slipway git " + verb + " -a shop",
-		Run: func(ctx context.Context, _ []string) error {
-			return s.changeGit(ctx, map[bool]string{true: "Pausing the pushes of", false: "Resuming the pushes of"}[paused],
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			return s.changeGit(ctx, c, map[bool]string{true: "Pausing the pushes of", false: "Resuming the pushes of"}[paused],
 				func(rack *client.Client, ctx context.Context, app api.AppName) error {
 					return rack.PauseGit(ctx, app, paused)
 				})
-		},
+		}),
 	})
 }
 
 // changeGit makes a call for the app that has no answer.
 func (s CLI) changeGit(
-	ctx context.Context, what string, call func(*client.Client, context.Context, api.AppName) error,
+	ctx context.Context, c shell.Call, what string, call func(*client.Client, context.Context, api.AppName) error,
 ) error {
-	rack, app, err := s.Open(ctx)
-	if err == nil {
-		err = s.Step(what+" "+string(app), func() (string, error) { return "", call(rack, ctx, app) })
-	}
+	err := s.Step(what+" "+string(c.App), func() (string, error) { return "", call(c.Rack, ctx, c.App) })
 	if err != nil {
 		return err
 	}
-	return s.Print(map[string]api.AppName{"app": app}, shell.Nothing)
+	return s.Print(map[string]api.AppName{"app": c.App}, shell.Nothing)
 }
 
 func (s CLI) connectCommand() *cobra.Command {
@@ -94,32 +91,29 @@ func (s CLI) connectCommand() *cobra.Command {
 			"  slipway git connect https://git.example.com/acme/shop.git -a shop --token-stdin < token\n" +
 			"  slipway git connect acme/all -a api -m services/api/slipway.yml --path services/api --path lib\n" +
 			"  slipway git connect acme/shop -a production --tag 'v*' --wait-for-checks",
-		Run: func(ctx context.Context, args []string) error {
-			rack, app, err := s.Open(ctx)
-			if err == nil {
-				err = s.CheckGuess(ctx, rack, app, ".")
-			}
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			err := s.CheckGuess(ctx, c.Rack, c.App, ".")
 			token := ""
 			if err == nil && withToken {
 				token, err = s.ReadSecret(ctx, "Token: ")
 			}
 			if err == nil {
-				err = s.EnsureApp(ctx, rack, app)
+				err = s.EnsureApp(ctx, c.Rack, c.App)
 			}
 			if err != nil {
 				return err
 			}
 			var info api.GitInfo
-			set.Repository = args[0]
-			if err := s.Step("Connecting "+string(app), func() (string, error) {
-				info, err = rack.ConnectGit(ctx, app, set, token)
+			set.Repository = c.Args[0]
+			if err := s.Step("Connecting "+string(c.App), func() (string, error) {
+				info, err = c.Rack.ConnectGit(ctx, c.App, set, token)
 				return shell.OneLine(info.URL + ", " + info.Follows()), err
 			}); err != nil {
 				return err
 			}
 			s.sayConnected(&info)
 			return s.Print(info, shell.Nothing)
-		},
+		}),
 	})
 	f := c.Flags()
 	f.StringVar(&set.Host, "host", "", "git host to use, if the rack has several")
@@ -173,25 +167,24 @@ func (s CLI) gitDeployCommand() *cobra.Command {
 			"The connection's --path filters are ignored, but checks, gates and approvals\n" +
 			"still apply. The command succeeds only if the commit goes live.",
 		Example: "  slipway git deploy -a shop\n  slipway git deploy -a shop --pull 12",
-		Run: func(ctx context.Context, _ []string) error {
+		Check: func(context.Context, []string) error {
 			if branch != "" && pull != 0 {
 				return shell.Usage("name a branch or a pull request, not both")
 			}
-			rack, app, err := s.Open(ctx)
-			if err != nil {
-				return err
-			}
+			return nil
+		},
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) (err error) {
 			var run api.GitRun
 			if pull != 0 {
-				run, err = rack.DeployPull(ctx, app, pull)
+				run, err = c.Rack.DeployPull(ctx, c.App, pull)
 			} else {
-				run, err = rack.DeployBranch(ctx, app, branch)
+				run, err = c.Rack.DeployBranch(ctx, c.App, branch)
 			}
 			if err != nil {
 				return err
 			}
-			return s.followRun(ctx, rack, run)
-		},
+			return s.followRun(ctx, c.Rack, run)
+		}),
 	})
 	c.Flags().StringVar(&branch, "branch", "", "deploy this branch instead of the connected branch")
 	c.Flags().IntVar(&pull, "pull", 0, "deploy the preview of this pull request number")
@@ -240,12 +233,8 @@ func connectionOf(ctx context.Context, rack *client.Client, app api.AppName) (ap
 	return all[0], nil
 }
 
-func (s CLI) listGit(ctx context.Context, _ []string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	all, err := rack.GitConnections(ctx, "")
+func (s CLI) listGit(ctx context.Context, c shell.Call) error {
+	all, err := c.Rack.GitConnections(ctx, "")
 	if err != nil {
 		return err
 	}
@@ -263,20 +252,16 @@ func (s CLI) listGit(ctx context.Context, _ []string) error {
 	})
 }
 
-func (s CLI) listRuns(ctx context.Context, _ []string) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	g, err := connectionOf(ctx, rack, app)
+func (s CLI) listRuns(ctx context.Context, c shell.Call) error {
+	g, err := connectionOf(ctx, c.Rack, c.App)
 	if err != nil {
 		return err
 	}
 	return s.Print(g, func() error {
-		s.Say("%s follows %s of %s", app, shell.OneLine(g.Follows()), g.URL)
+		s.Say("%s follows %s of %s", c.App, shell.OneLine(g.Follows()), g.URL)
 		s.sayKeys(&g)
 		if g.PausedBy != "" {
-			s.Say("note: %s has paused that; to go on: slipway git resume -a %s", shell.OneLine(g.PausedBy), app)
+			s.Say("note: %s has paused that; to go on: slipway git resume -a %s", shell.OneLine(g.PausedBy), c.App)
 		}
 		if g.Problem != "" {
 			s.Say("warning: %s", shell.OneLine(g.Problem))

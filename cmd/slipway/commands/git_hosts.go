@@ -14,7 +14,7 @@ import (
 
 func (s CLI) gitHostsCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
-		Use: "hosts", Short: "List the git hosts", Run: s.listGitHosts, Example: "  slipway git hosts",
+		Use: "hosts", Short: "List the git hosts", Run: s.OnRack(s.listGitHosts), Example: "  slipway git hosts",
 		Long: "List the git hosts, such as GitHub or GitLab, whose repositories you can\n" +
 			"connect apps to. Tokens and keys are never shown.",
 	})
@@ -28,28 +28,28 @@ func (s CLI) gitHostsCommand() *cobra.Command {
 				"  acme/*=team:web   only to the apps of the team web\n\n" +
 				"If you pass no rules, all existing rules are removed. Apps that are already\n" +
 				"connected stay connected.",
-			Example: "  slipway git hosts allow github 'acme/*=team:web'", Run: s.allowAtGitHost,
+			Example: "  slipway git hosts allow github 'acme/*=team:web'", Run: s.OnRack(s.allowAtGitHost),
 		}),
 		s.NewCommand(shell.Command{
 			Use: "remove NAME", Short: "Remove a git host", Args: shell.Between(1, 1),
 			Loss:    shell.Loses("The rack forgets git host %s with its token and its rules."),
 			Long:    "Remove a git host and its token. Disconnect all apps from the host first.",
 			Example: "  slipway git hosts remove gitlab",
-			Run: func(ctx context.Context, args []string) error {
-				rack, err := s.Connect(ctx)
-				if err == nil {
-					err = s.Step("Removing git host", func() (string, error) { return "", rack.RemoveGitHost(ctx, args[0]) })
-				}
+			Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+				err := s.Step("Removing git host", func() (string, error) {
+					return "", c.Rack.RemoveGitHost(ctx, c.Args[0])
+				})
 				if err != nil {
 					return err
 				}
-				return s.Print(map[string]string{"removed": args[0]}, shell.Nothing)
-			},
+				return s.Print(map[string]string{"removed": c.Args[0]}, shell.Nothing)
+			}),
 		}))
 	return c
 }
 
 func (s CLI) addGitHostCommand() *cobra.Command {
+	credential := ""
 	var h api.GitHost
 	roots := ""
 	c := s.NewCommand(shell.Command{
@@ -62,7 +62,7 @@ func (s CLI) addGitHostCommand() *cobra.Command {
 			"settings.",
 		Example: "  slipway git hosts add https://github.com --app-id 123456 < key.pem\n" +
 			"  slipway git hosts add https://git.example.com --kind gitea --allow 'acme/*' < token",
-		Run: func(ctx context.Context, args []string) (err error) {
+		Check: func(ctx context.Context, args []string) (err error) {
 			h.URL = args[0]
 			if roots != "" {
 				text, err := shell.ReadText(roots)
@@ -71,17 +71,14 @@ func (s CLI) addGitHostCommand() *cobra.Command {
 					return shell.Usage("read the certificates: %w", err)
 				}
 			}
-			credential := ""
 			if h.AppID != 0 {
 				credential, err = s.ReadInput(ctx, 64<<10)
 			} else {
 				credential, err = s.ReadSecret(ctx, "Token: ")
 			}
-			if err != nil {
-				return err
-			}
-			return s.putGitHost(ctx, h, credential)
+			return err
 		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error { return s.putGitHost(ctx, c, h, credential) }),
 	})
 	f := c.Flags()
 	f.StringVar((*string)(&h.Kind), "kind", "", "github, gitlab, gitea or forgejo (default: from the URL)")
@@ -95,44 +92,33 @@ func (s CLI) addGitHostCommand() *cobra.Command {
 	return c
 }
 
-func (s CLI) putGitHost(ctx context.Context, h api.GitHost, credential string) error {
-	rack, err := s.Connect(ctx)
-	if err == nil {
-		err = s.Step("Storing git host", func() (string, error) {
-			h, err = rack.PutGitHost(ctx, h, credential)
-			return h.Name + ", as " + shell.OneLine(h.Account), err
-		})
-	}
+func (s CLI) putGitHost(ctx context.Context, c shell.Call, h api.GitHost, credential string) error {
+	err := s.Step("Storing git host", func() (_ string, err error) {
+		h, err = c.Rack.PutGitHost(ctx, h, credential)
+		return h.Name + ", as " + shell.OneLine(h.Account), err
+	})
 	if err != nil {
 		return err
 	}
 	return s.Print(h, shell.Nothing)
 }
 
-func (s CLI) gitHosts(ctx context.Context) ([]api.GitHost, error) {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return rack.GitHosts(ctx)
-}
-
-func (s CLI) allowAtGitHost(ctx context.Context, args []string) error {
-	all, err := s.gitHosts(ctx)
-	i := slices.IndexFunc(all, func(h api.GitHost) bool { return h.Name == args[0] })
+func (s CLI) allowAtGitHost(ctx context.Context, c shell.Call) error {
+	all, err := c.Rack.GitHosts(ctx)
+	i := slices.IndexFunc(all, func(h api.GitHost) bool { return h.Name == c.Args[0] })
 	if i < 0 {
-		return cmp.Or[error](err, api.NotFoundSee("git host", args[0], nil, "slipway git hosts"))
+		return cmp.Or[error](err, api.NotFoundSee("git host", c.Args[0], nil, "slipway git hosts"))
 	}
 	h := all[i]
-	h.Allow = slices.Compact(slices.Sorted(slices.Values(append(h.Allow, args[1:]...))))
-	if len(args) == 1 {
+	h.Allow = slices.Compact(slices.Sorted(slices.Values(append(h.Allow, c.Args[1:]...))))
+	if len(c.Args) == 1 {
 		h.Allow = nil
 	}
-	return s.putGitHost(ctx, h, "")
+	return s.putGitHost(ctx, c, h, "")
 }
 
-func (s CLI) listGitHosts(ctx context.Context, _ []string) error {
-	all, err := s.gitHosts(ctx)
+func (s CLI) listGitHosts(ctx context.Context, c shell.Call) error {
+	all, err := c.Rack.GitHosts(ctx)
 	if err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ import (
 )
 
 func (s CLI) imagesCommand() *cobra.Command {
-	list := func(ctx context.Context, _ []string) error { return s.listImages(ctx) }
+	list := s.OnRack(s.listImages)
 	c := s.NewCommand(shell.Command{
 		Use: "images", Short: "List and push images that all apps can use", Run: list,
 		Long: "List the images in the rack that are shared by all apps. Builds (FROM) and\n" +
@@ -56,12 +56,8 @@ func (s CLI) imagesCommand() *cobra.Command {
 	return c
 }
 
-func (s CLI) listImages(ctx context.Context) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	images, err := rack.Images(ctx)
+func (s CLI) listImages(ctx context.Context, c shell.Call) error {
+	images, err := c.Rack.Images(ctx)
 	if err != nil {
 		return err
 	}

@@ -75,7 +75,7 @@ func (s CLI) importNomad(ctx context.Context, name string, f nomadFlags) error {
 	s.sayRemarks(name, app.Remarks)
 	if _, err := manifest.Load(app.Manifest, manifest.Options{SkipRequired: true, AllowPrivileged: true}); err != nil {
 		return errors.Join(s.Print(doc, func() error { return s.printImported(doc) }),
-			fmt.Errorf("the manifest is not valid yet; correct it, and run slipway validate: %w", err))
+			fmt.Errorf("the manifest is not valid yet; correct it, and run slipway apps validate: %w", err))
 	}
 	return s.Print(doc, func() error { return s.printImported(doc) })
 }

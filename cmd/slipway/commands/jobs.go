@@ -19,7 +19,7 @@ import (
 type jobAction func(context.Context, *client.Client, api.JobInfo) error
 
 func (s CLI) jobsCommand() *cobra.Command {
-	list := func(ctx context.Context, _ []string) error { return s.listJobs(ctx) }
+	list := s.OnApp(s.listJobs)
 	c := s.NewCommand(shell.Command{
 		Use: "jobs", Short: "Run and list batch jobs", Run: list,
 		Long: "List the app's batch jobs, newest first. A job runs to completion, and can have\n" +
@@ -62,17 +62,13 @@ func (s CLI) jobCommand(name, short, long string, do jobAction) *cobra.Command {
 	return s.NewCommand(shell.Command{
 		Use: name + " JOB", Short: short, Long: long, Args: shell.Between(1, 1), Names: shell.JobNames,
 		Example: "  slipway jobs " + name + " JABCDEFGHIJ",
-		Run: func(ctx context.Context, args []string) error {
-			rack, app, err := s.Open(ctx)
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			j, err := c.Rack.Job(ctx, c.App, api.JobID(c.Args[0]))
 			if err != nil {
 				return err
 			}
-			j, err := rack.Job(ctx, app, api.JobID(args[0]))
-			if err != nil {
-				return err
-			}
-			return do(ctx, rack, j)
-		},
+			return do(ctx, c.Rack, j)
+		}),
 	})
 }
 
@@ -91,12 +87,8 @@ func (s CLI) changeJob(
 	}
 }
 
-func (s CLI) listJobs(ctx context.Context) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	jobs, err := rack.Jobs(ctx, app)
+func (s CLI) listJobs(ctx context.Context, c shell.Call) error {
+	jobs, err := c.Rack.Jobs(ctx, c.App)
 	if err != nil {
 		return err
 	}

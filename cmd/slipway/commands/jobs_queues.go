@@ -13,7 +13,7 @@ import (
 
 func (s CLI) queuesCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
-		Use: "queues", Short: "List and change queues", Run: s.listQueues,
+		Use: "queues", Short: "List and change queues", Run: s.OnRack(s.listQueues),
 		Long: "List the rack's job queues. A queue's limits apply to the tasks of all its jobs\n" +
 			"combined.",
 		Example: "  slipway jobs queues\n  slipway jobs queues set images --tasks 50",
@@ -24,28 +24,21 @@ func (s CLI) queuesCommand() *cobra.Command {
 		Long: "Remove a queue that has no waiting or running jobs. For the queue named\n" +
 			"default, this only removes its limits.",
 		Example: "  slipway jobs queues remove images",
-		Run: func(ctx context.Context, args []string) error {
-			rack, err := s.Connect(ctx)
-			if err == nil {
-				err = s.Step("Removing "+args[0], func() (string, error) {
-					return "", rack.RemoveQueue(ctx, api.QueueName(args[0]))
-				})
-			}
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			err := s.Step("Removing "+c.Args[0], func() (string, error) {
+				return "", c.Rack.RemoveQueue(ctx, api.QueueName(c.Args[0]))
+			})
 			if err != nil {
 				return err
 			}
-			return s.Print(api.Queue{Name: api.QueueName(args[0])}, shell.Nothing)
-		},
+			return s.Print(api.Queue{Name: api.QueueName(c.Args[0])}, shell.Nothing)
+		}),
 	}))
 	return c
 }
 
-func (s CLI) listQueues(ctx context.Context, _ []string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	queues, err := rack.Queues(ctx)
+func (s CLI) listQueues(ctx context.Context, c shell.Call) error {
+	queues, err := c.Rack.Queues(ctx)
 	if err != nil {
 		return err
 	}
@@ -76,22 +69,20 @@ func (s CLI) setQueueCommand() *cobra.Command {
 		Long: "Create a queue, or replace all of an existing queue's limits. Any limit that\n" +
 			"you omit is removed. Running tasks are not affected.",
 		Example: "  slipway jobs queues set images --tasks 50 --per-node 4\n  slipway jobs queues set urgent --priority 10",
-		Run: func(ctx context.Context, args []string) (err error) {
+		Check: func(_ context.Context, args []string) (err error) {
 			q.Name = api.QueueName(args[0])
 			if memory != "" {
-				if q.Memory, err = shell.ParseMemory(memory); err != nil {
-					return err
-				}
+				q.Memory, err = shell.ParseMemory(memory)
 			}
-			rack, err := s.Connect(ctx)
-			if err == nil {
-				err = s.Step("Setting "+args[0], func() (string, error) { return "", rack.PutQueue(ctx, q) })
-			}
+			return err
+		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			err := s.Step("Setting "+c.Args[0], func() (string, error) { return "", c.Rack.PutQueue(ctx, q) })
 			if err != nil {
 				return err
 			}
 			return s.Print(q, shell.Nothing)
-		},
+		}),
 	})
 	c.Flags().IntVar(&q.Tasks, "tasks", 0, "maximum number of tasks that run at once")
 	c.Flags().Var((*shell.CPU)(&q.CPU), "cpu", "total CPU that the tasks can reserve: "+shell.CPUUsage)

@@ -30,7 +30,7 @@ type jobFlags struct {
 }
 
 func (s CLI) jobsRunCommand() *cobra.Command {
-	f := &jobFlags{}
+	f, dir := &jobFlags{}, ""
 	var c *cobra.Command
 	c = s.NewCommand(shell.Command{
 		Use: "run [NAME [PARAMETER=VALUE...] | DIR] [-- COMMAND...]", Short: "Run a job", Args: shell.Between(0, -1),
@@ -47,13 +47,11 @@ func (s CLI) jobsRunCommand() *cobra.Command {
 			"SLIPWAY_TASKS and SLIPWAY_TRY (counting from 1).",
 		Example: "  slipway jobs run resize BUCKET=photos\n  slipway jobs run --image alpine --tasks 100 -- sh -c 'echo $SLIPWAY_TASK'\n" +
 			"  slipway jobs run ./train --gpu 1 --memory 16GiB --detach",
-		Run: func(ctx context.Context, args []string) error {
-			dir, err := f.read(c.Flags(), args)
-			if err != nil {
-				return err
-			}
-			return s.runJob(ctx, f, dir)
+		Check: func(_ context.Context, args []string) (err error) {
+			dir, err = f.read(c.Flags(), args)
+			return err
 		},
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error { return s.runJob(ctx, c.Rack, c.App, f, dir) }),
 	})
 	flags := c.Flags()
 	flags.StringVar(&f.Image, "image", "", "run this image")
@@ -144,9 +142,8 @@ func namedValues(what string, args []string) (map[string]string, error) {
 	return all, nil
 }
 
-func (s CLI) runJob(ctx context.Context, f *jobFlags, dir string) error {
-	rack, app, err := s.Open(ctx)
-	if err == nil && dir != "" {
+func (s CLI) runJob(ctx context.Context, rack *client.Client, app api.AppName, f *jobFlags, dir string) (err error) {
+	if dir != "" {
 		err = s.CheckGuess(ctx, rack, app, ".")
 	}
 	if err == nil && (dir != "" || f.Image != "") {

@@ -119,7 +119,7 @@ func (s CLI) login(ctx context.Context, name string, target client.Context, brow
 	})
 }
 
-// savedToken finds the secret in what `slipway tokens create` prints.
+// savedToken finds the secret in what `slipway rack tokens create` prints.
 var savedToken = pattern.New(`(?m)^slip_[a-z0-9]+\r?$`)
 
 // tokenIn returns the token that a text is or has. The error does not quote the text, which may be another secret.

@@ -24,7 +24,7 @@ func (s CLI) loginsCommand() *cobra.Command {
 			"which role.",
 		Example: "  slipway rack logins\n  slipway rack logins rules set ops --group ops --role admin\n" +
 			"  slipway rack logins remove ann@example.com",
-		Run: func(ctx context.Context, _ []string) error { return s.showLogins(ctx) },
+		Run: s.OnRack(s.showLogins),
 	})
 	c.AddCommand(s.loginProviderCommand(), s.loginRulesCommand(),
 		s.removePersonCommand(),
@@ -33,9 +33,9 @@ func (s CLI) loginsCommand() *cobra.Command {
 			Long: "Undo `slipway rack logins remove`. The person then has to log in again, and\n" +
 				"needs a rule that gives them a role.",
 			Example: "  slipway rack logins admit ann@example.com",
-			Run: func(ctx context.Context, args []string) error {
-				return s.changeLogins(ctx, "Admitting", "admitted", args[0], (*client.Client).AdmitPerson)
-			},
+			Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+				return s.changeLogins(ctx, c, "Admitting", "admitted", c.Args[0], (*client.Client).AdmitPerson)
+			}),
 		}))
 	return c
 }
@@ -52,37 +52,33 @@ func (s CLI) removePersonCommand() *cobra.Command {
 			"created, because the person has seen their secrets. The person's open proposals\n" +
 			"are rejected, and proposals that they approved need a new approval.",
 		Example: "  slipway rack logins remove ann@example.com\n  slipway rack logins remove bob@example.com --block",
-		Loss: func(ctx context.Context, args []string) (string, error) {
-			known, err := s.tokensKnownTo(ctx, args[0])
-			return "All logins, open shells and approvals of " + args[0] + " end, and new ones are refused. Tokens that are " +
-				"revoked: " + cmp.Or(strings.Join(known, ", "), "none") + ".", err
-		},
-		Run: func(ctx context.Context, args []string) error {
-			known, err := s.tokensKnownTo(ctx, args[0])
+		Loss: shell.AskRack(s.OnRack, func(ctx context.Context, c shell.Call) (string, error) {
+			known, err := s.tokensKnownTo(ctx, c, c.Args[0])
+			return "All logins, open shells and approvals of " + c.Args[0] + " end, and new ones are refused. " +
+				"Tokens that are revoked: " + cmp.Or(strings.Join(known, ", "), "none") + ".", err
+		}),
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			known, err := s.tokensKnownTo(ctx, c, c.Args[0])
 			remove := (*client.Client).RemovePerson
 			if block {
 				remove = (*client.Client).BlockPerson
 			}
 			if err == nil {
-				err = s.changeLogins(ctx, "Removing", "removed", args[0], remove)
+				err = s.changeLogins(ctx, c, "Removing", "removed", c.Args[0], remove)
 			}
 			if err == nil && len(known) > 0 {
 				s.Say("These tokens were revoked: %s", strings.Join(known, ", "))
 			}
 			return err
-		},
+		}),
 	})
 	c.Flags().BoolVar(&block, "block", false, "block an email address even if it has never logged in")
 	return c
 }
 
 // tokensKnownTo returns the static tokens whose secrets a person knows.
-func (s CLI) tokensKnownTo(ctx context.Context, person string) (names []string, err error) {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	tokens, err := rack.Tokens(ctx)
+func (s CLI) tokensKnownTo(ctx context.Context, c shell.Call, person string) (names []string, err error) {
+	tokens, err := c.Rack.Tokens(ctx)
 	for _, t := range tokens {
 		if api.UserRole(t.Role) && t.Person == nil && t.Job == nil && (t.Name == person || t.Creator == person) {
 			names = append(names, t.Name)
@@ -93,25 +89,17 @@ func (s CLI) tokensKnownTo(ctx context.Context, person string) (names []string, 
 
 // changeLogins makes a call that takes the name of a person or a rule.
 func (s CLI) changeLogins(
-	ctx context.Context, doing, done, name string, call func(*client.Client, context.Context, string) error,
+	ctx context.Context, c shell.Call, doing, done, name string, call func(*client.Client, context.Context, string) error,
 ) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	err = s.Step(doing+" "+shell.OneLine(name), func() (string, error) { return "", call(rack, ctx, name) })
+	err := s.Step(doing+" "+shell.OneLine(name), func() (string, error) { return "", call(c.Rack, ctx, name) })
 	if err != nil {
 		return err
 	}
 	return s.Print(map[string]string{done: name}, shell.Nothing)
 }
 
-func (s CLI) showLogins(ctx context.Context) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	all, err := rack.Logins(ctx)
+func (s CLI) showLogins(ctx context.Context, c shell.Call) error {
+	all, err := c.Rack.Logins(ctx)
 	if err != nil {
 		return err
 	}
@@ -156,17 +144,17 @@ func (s CLI) loginProviderCommand() *cobra.Command {
 		Use: "provider", Short: "Show, set and remove the OpenID Connect provider", Example: "  slipway rack logins provider",
 		Long: "Show the provider that people log in through, and who has logged in. This is\n" +
 			"the same as `slipway rack logins`.",
-		Run: func(ctx context.Context, _ []string) error { return s.showLogins(ctx) },
+		Run: s.OnRack(s.showLogins),
 	})
 	c.AddCommand(s.setLoginProviderCommand(), s.NewCommand(shell.Command{
 		Use: "remove", Short: "Remove the provider", Example: "  slipway rack logins provider remove",
 		Loss: shell.Loses("The rack forgets the provider, its secret and the rules for subjects. All people are logged out."),
 		Long: "Remove the provider and log out everyone who logged in through it. Rules that\n" +
 			"match a subject are removed too.",
-		Run: func(ctx context.Context, _ []string) error {
-			return s.changeLogins(ctx, "Removing the", "removed", "provider",
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return s.changeLogins(ctx, c, "Removing the", "removed", "provider",
 				func(rack *client.Client, ctx context.Context, _ string) error { return rack.RemoveLoginProvider(ctx) })
-		},
+		}),
 	}))
 	return c
 }
@@ -182,7 +170,7 @@ func (s CLI) setLoginProviderCommand() *cobra.Command {
 			"Changing the issuer or the client logs out everyone who logged in through the\n" +
 			"provider.",
 		Example: "  slipway rack logins provider set https://id.example.com --client-id slipway --scope email,groups < secret",
-		Run: func(ctx context.Context, args []string) error {
+		Check: func(_ context.Context, args []string) error {
 			p.Issuer = args[0]
 			if p.ClientID == "" {
 				return shell.Usage("--client-id is missing; the provider shows it where you have registered the rack")
@@ -196,8 +184,11 @@ func (s CLI) setLoginProviderCommand() *cobra.Command {
 				}
 			}
 			p.Parameters = query.Encode()
-			return s.setLoginProvider(ctx, p)
+			return nil
 		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return s.setLoginProvider(ctx, c, p)
+		}),
 	})
 	c.Flags().StringVar(&p.ClientID, "client-id", "", "the rack's client ID at the provider")
 	c.Flags().StringSliceVar(&p.Scopes, "scope", nil,
@@ -213,13 +204,9 @@ func (s CLI) setLoginProviderCommand() *cobra.Command {
 	return c
 }
 
-func (s CLI) setLoginProvider(ctx context.Context, p api.LoginProvider) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
+func (s CLI) setLoginProvider(ctx context.Context, c shell.Call, p api.LoginProvider) (err error) {
 	if p.Console == "" {
-		if p.Console, err = s.consoleAddress(ctx, rack, false); err != nil {
+		if p.Console, err = s.consoleAddress(ctx, c.Rack, false); err != nil {
 			return err
 		}
 	}
@@ -228,7 +215,7 @@ func (s CLI) setLoginProvider(ctx context.Context, p api.LoginProvider) error {
 		return err
 	}
 	err = s.Step("Setting the provider "+shell.OneLine(p.Issuer), func() (string, error) {
-		p, err = rack.PutLoginProvider(ctx, p, strings.TrimSpace(textfile.Decode(secret)))
+		p, err = c.Rack.PutLoginProvider(ctx, p, strings.TrimSpace(textfile.Decode(secret)))
 		return "", err
 	})
 	if err != nil {

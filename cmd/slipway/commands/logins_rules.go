@@ -17,7 +17,7 @@ func (s CLI) loginRulesCommand() *cobra.Command {
 			"the highest role that they grant for each app applies. Anyone who matches no\n" +
 			"rule cannot log in.",
 		Example: "  slipway rack logins rules",
-		Run:     func(ctx context.Context, _ []string) error { return s.listLoginRules(ctx) },
+		Run:     s.OnRack(s.listLoginRules),
 	})
 	c.AddCommand(s.setLoginRuleCommand(), s.NewCommand(shell.Command{
 		Use: "remove NAME", Short: "Remove a rule", Args: shell.Between(1, 1),
@@ -25,14 +25,14 @@ func (s CLI) loginRulesCommand() *cobra.Command {
 		Long: "Remove a rule. People and CI jobs immediately lose the access that the rule\n" +
 			"gave them.",
 		Example: "  slipway rack logins rules remove ops",
-		Run: func(ctx context.Context, args []string) error {
-			return s.changeLogins(ctx, "Removing rule", "removed", args[0], (*client.Client).RemoveLoginRule)
-		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return s.changeLogins(ctx, c, "Removing rule", "removed", c.Args[0], (*client.Client).RemoveLoginRule)
+		}),
 	}))
 	return c
 }
 
-// ruleFlags are the flags of `slipway logins rules set`.
+// ruleFlags are the flags of `slipway rack logins rules set`.
 type ruleFlags struct {
 	rule                        api.LoginRule
 	jobs                        api.JobRule
@@ -42,6 +42,7 @@ type ruleFlags struct {
 
 func (s CLI) setLoginRuleCommand() *cobra.Command {
 	var f ruleFlags
+	var r api.LoginRule
 	c := s.NewCommand(shell.Command{
 		Use: "set NAME", Short: "Add or replace a rule", Args: shell.Between(1, 1),
 		Long: "Assign a role to the members of a group, to everyone with a verified email\n" +
@@ -51,13 +52,13 @@ func (s CLI) setLoginRuleCommand() *cobra.Command {
 		Example: "  slipway rack logins rules set ops --group ops --role admin\n" +
 			"  slipway rack logins rules set staff --domain example.com --role viewer\n" +
 			"  slipway rack logins rules set ci --github 123456 --branch main --role deployer --app hello",
-		Run: func(ctx context.Context, args []string) error {
-			r, err := f.read(args[0])
-			if err != nil {
-				return err
-			}
-			return s.setLoginRule(ctx, r)
+		Check: func(_ context.Context, args []string) (err error) {
+			r, err = f.read(args[0])
+			return err
 		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return s.setLoginRule(ctx, c, r)
+		}),
 	})
 	flags := c.Flags()
 	flags.StringVar(&f.rule.Role, "role", "", "role to assign, as for slipway rack tokens create")
@@ -115,13 +116,9 @@ func (f *ruleFlags) read(name string) (api.LoginRule, error) {
 
 func ruleApps(r api.LoginRule) string { return tokenApps(api.Token{Apps: r.Apps, Teams: r.Teams}) }
 
-func (s CLI) setLoginRule(ctx context.Context, r api.LoginRule) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	err = s.Step("Setting rule "+shell.OneLine(r.Name), func() (string, error) {
-		r, err = rack.PutLoginRule(ctx, r)
+func (s CLI) setLoginRule(ctx context.Context, c shell.Call, r api.LoginRule) error {
+	err := s.Step("Setting rule "+shell.OneLine(r.Name), func() (_ string, err error) {
+		r, err = c.Rack.PutLoginRule(ctx, r)
 		return r.Role + " of " + ruleApps(r) + " for " + shell.OneLine(r.Who()), err
 	})
 	if err != nil {
@@ -130,12 +127,8 @@ func (s CLI) setLoginRule(ctx context.Context, r api.LoginRule) error {
 	return s.Print(r, shell.Nothing)
 }
 
-func (s CLI) listLoginRules(ctx context.Context) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	all, err := rack.Logins(ctx)
+func (s CLI) listLoginRules(ctx context.Context, c shell.Call) error {
+	all, err := c.Rack.Logins(ctx)
 	if err != nil {
 		return err
 	}

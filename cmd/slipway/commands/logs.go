@@ -43,7 +43,7 @@ func (s CLI) logsCommand() *cobra.Command {
 			"output unless you pass --raw.",
 		Example: "  slipway logs\n  slipway logs -n 100\n  slipway logs web --since 1h --no-follow\n  slipway logs --filter ERROR\n" +
 			"  slipway logs --since 3d --until yesterday --filter 'status=5\\d\\d' --regexp",
-		Run: func(ctx context.Context, args []string) error {
+		Check: func(_ context.Context, args []string) error {
 			if named := api.ServiceName(shell.First(args)); named != "" && f.query.Service != "" && named != f.query.Service {
 				return shell.Usage("you named two services: %q and -s %q", named, f.query.Service)
 			}
@@ -52,23 +52,19 @@ func (s CLI) logsCommand() *cobra.Command {
 			if c.Flags().Changed("last") && f.last < 1 {
 				return shell.Usage("--last must be 1 or more, got %d", f.last)
 			}
-			if err := f.check(s.Now()); err != nil {
-				return err
-			}
-			rack, app, err := s.Open(ctx)
-			if err != nil {
-				return err
-			}
-			f.query.App = app
+			return f.check(s.Now())
+		},
+		Run: s.OnApp(func(ctx context.Context, call shell.Call) error {
+			f.query.App = call.App
 			if f.release != "" {
-				r, err := rack.Release(ctx, app, f.release)
+				r, err := call.Rack.Release(ctx, call.App, f.release)
 				if err != nil {
 					return err
 				}
 				f.query.Release = r.ID
 			}
-			return s.showLogs(ctx, rack, &f)
-		},
+			return s.showLogs(ctx, call.Rack, &f)
+		}),
 	})
 	q := &f.query
 	c.Flags().StringVarP((*string)(&q.Service), "service", "s", "", "show only this service (same as SERVICE)")

@@ -18,12 +18,8 @@ func (s CLI) mcpCommand() *cobra.Command {
 			"environment variables.\n\n" +
 			"Give the agent its own token with the proposer role.",
 		Example: "  slipway rack mcp",
-		Run: func(ctx context.Context, _ []string) error {
-			rack, err := s.Connect(ctx)
-			if err != nil {
-				return err
-			}
-			return mcp.Serve(ctx, rack, s.In, s.Out)
-		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return mcp.Serve(ctx, c.Rack, s.In, s.Out)
+		}),
 	})
 }

@@ -50,29 +50,28 @@ func (s CLI) metricsCommand() *cobra.Command {
 			"To run your own PromQL query, pass --query. docs/reference/metrics.md lists the\n" +
 			"available metrics.",
 		Example: "  slipway metrics web --since 24h\n  slipway metrics --query up --rack-wide",
-		Run: func(ctx context.Context, args []string) error {
+		Check: func(_ context.Context, args []string) error {
 			if len(args) > 0 && (query != "" || everywhere) {
 				return shell.Usage("a service cannot be combined with --query or --rack-wide")
 			}
 			if since < time.Minute {
 				return shell.Usage("--since takes a time of at least 1m, got %s", since)
 			}
-			rack, err := s.Connect(ctx)
-			if err != nil {
-				return err
-			}
+			return nil
+		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) (err error) {
 			app := api.AppName("")
 			if !everywhere {
 				if app, err = s.AppIn("."); err != nil {
 					return err
 				}
 			}
-			g := graphs{s, rack, app, since}
+			g := graphs{s, c.Rack, app, since}
 			if query != "" {
 				return g.query(ctx, query)
 			}
-			return g.service(ctx, strings.Join(args, ""))
-		},
+			return g.service(ctx, strings.Join(c.Args, ""))
+		}),
 	})
 	shell.DurationVar(c.Flags(), &since, "since", since, "how far back the graphs go")
 	c.Flags().StringVar(&query, "query", "", "PromQL query to run")

@@ -26,7 +26,7 @@ func (s CLI) networkCommand() *cobra.Command {
 			"PASSED and REFUSED count both connections and requests that go through the\n" +
 			"routers.",
 		Example: "  slipway apps network\n  slipway apps network -a shop --json",
-		Run:     func(ctx context.Context, _ []string) error { return s.showNetwork(ctx) },
+		Run:     s.OnRack(s.showNetwork),
 	})
 	c.AddCommand(
 		s.closeCommand(true, shell.Command{
@@ -53,27 +53,26 @@ func (s CLI) networkCommand() *cobra.Command {
 func (s CLI) closeCommand(closed bool, command shell.Command) *cobra.Command {
 	var all, outgoing bool
 	command.Names, command.Args = shell.AppNames, cobra.ArbitraryArgs
-	command.Run = func(ctx context.Context, apps []string) error {
-		if all == (len(apps) > 0) || all && outgoing {
+	command.Check = func(_ context.Context, args []string) error {
+		if all == (len(args) > 0) || all && outgoing {
 			return shell.Usage("name some apps, or write only --all")
 		}
-		rack, err := s.Connect(ctx)
-		if err != nil {
-			return err
-		}
-		if err := s.closeNetwork(ctx, rack, apps, outgoing, closed); err != nil {
+		return nil
+	}
+	command.Run = s.OnRack(func(ctx context.Context, c shell.Call) error {
+		if err := s.closeNetwork(ctx, c.Rack, c.Args, outgoing, closed); err != nil {
 			return err
 		}
 		var n api.Network
-		if err := s.Step("Waiting for the nodes", func() (string, error) {
-			n, err = s.awaitRules(ctx, rack)
+		if err := s.Step("Waiting for the nodes", func() (_ string, err error) {
+			n, err = s.awaitRules(ctx, c.Rack)
 			return "", err
 		}); err != nil {
 			return err
 		}
-		s.noteClosed(&n, apps, outgoing, closed)
+		s.noteClosed(&n, c.Args, outgoing, closed)
 		return s.Print(n, shell.Nothing)
-	}
+	})
 	c := s.NewCommand(command)
 	c.Flags().BoolVar(&all, "all", false, "apply to the whole rack, including apps created later")
 	c.Flags().BoolVar(&outgoing, "outgoing", false, "apply to the apps' outgoing calls instead of their incoming calls")
@@ -120,7 +119,7 @@ const rulesTries, rulesPause = 40, 250 * time.Millisecond
 // awaitRules waits until all nodes enforce the newest rules.
 func (s CLI) awaitRules(ctx context.Context, rack *client.Client) (n api.Network, err error) {
 	tries := 0
-	work := rackWork("network change", "network")
+	work := rackWork("network change", "apps network")
 	err = s.Await(ctx, work, rulesPause, func() (_ bool, err error) {
 		if n, err = rack.Network(ctx, ""); err != nil || len(n.Behind) == 0 {
 			return err == nil, err
@@ -149,12 +148,8 @@ func nodesBehindText(behind map[string]string) string {
 	return shell.Clean(strings.Join(parts, ", "))
 }
 
-func (s CLI) showNetwork(ctx context.Context) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	n, err := rack.Network(ctx, api.AppName(s.AppFlag))
+func (s CLI) showNetwork(ctx context.Context, c shell.Call) error {
+	n, err := c.Rack.Network(ctx, api.AppName(s.AppFlag))
 	if err != nil {
 		return err
 	}

@@ -18,7 +18,7 @@ import (
 )
 
 func (s CLI) nodesCommand() *cobra.Command {
-	list := func(ctx context.Context, _ []string) error { return s.listNodes(ctx) }
+	list := s.OnRack(s.listNodes)
 	c := s.NewCommand(shell.Command{
 		Use: "nodes", Aliases: []string{"instances"}, Short: "List, add, drain, reboot and remove nodes", Run: list,
 		Long: "List the rack's nodes (the machines that run your processes), with the CPU and\n" +
@@ -37,7 +37,7 @@ func (s CLI) nodesCommand() *cobra.Command {
 			Example: "  slipway nodes info n3",
 			Long: "Show a node's capacity, how much of it is reserved, and the processes that run\n" +
 				"on it. You see only the processes of apps that your token can read.",
-			Run: func(ctx context.Context, args []string) error { return s.nodeInfo(ctx, args[0]) },
+			Run: s.OnRack(func(ctx context.Context, c shell.Call) error { return s.nodeInfo(ctx, c, c.Args[0]) }),
 		}),
 		s.addNodesCommand(), s.drainCommand(), s.rebootCommand(), s.spreadCommand(),
 		s.cordonCommand("cordon NODE", nil, "Stop placing new processes on a node",
@@ -54,10 +54,10 @@ func (s CLI) nodesCommand() *cobra.Command {
 			Long: "Move a node into another pool. This affects only where new processes are\n" +
 				"placed. To move the processes that are already running, drain the node.",
 			Example: "  slipway nodes pool n3 front",
-			Run: func(ctx context.Context, args []string) error {
-				pool := api.PoolName(args[1])
-				return s.updateNode(ctx, "Moving", args[0], client.NodeChange{Pool: &pool})
-			},
+			Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+				pool := api.PoolName(c.Args[1])
+				return s.updateNode(ctx, c, "Moving", c.Args[0], client.NodeChange{Pool: &pool})
+			}),
 		}),
 		s.removeNodeCommand(),
 	)
@@ -72,14 +72,15 @@ func (s CLI) cordonCommand(
 	return s.NewCommand(shell.Command{
 		Use: use, Aliases: aliases, Names: shell.NodeNames, Short: short, Long: long, Args: shell.Between(1, 1),
 		Example: "  slipway nodes " + name + " n3",
-		Run: func(ctx context.Context, args []string) error {
-			return s.updateNode(ctx, strings.ToUpper(name[:1])+name[1:]+"ing", args[0],
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return s.updateNode(ctx, c, strings.ToUpper(name[:1])+name[1:]+"ing", c.Args[0],
 				client.NodeChange{Cordoned: &cordoned, Draining: draining})
-		},
+		}),
 	})
 }
 
 func (s CLI) labelCommand() *cobra.Command {
+	var ch client.NodeChange
 	return s.NewCommand(shell.Command{
 		Use: "label NODE NAME=VALUE... NAME-...", Names: shell.NodeNames, Short: "Set and remove a node's labels",
 		Args: shell.Between(2, -1),
@@ -87,8 +88,8 @@ func (s CLI) labelCommand() *cobra.Command {
 			"Constraints, affinities and spreads in manifests can refer to a label as\n" +
 			"node.label.NAME. Processes that are already running do not move.",
 		Example: "  slipway nodes label n3 zone=a disk=ssd\n  slipway nodes label n3 disk-",
-		Run: func(ctx context.Context, args []string) error {
-			ch := client.NodeChange{Label: map[string]string{}}
+		Check: func(_ context.Context, args []string) error {
+			ch = client.NodeChange{Label: map[string]string{}}
 			for _, arg := range args[1:] {
 				name, value, set := strings.Cut(arg, "=")
 				gone, remove := strings.CutSuffix(arg, "-")
@@ -101,17 +102,16 @@ func (s CLI) labelCommand() *cobra.Command {
 					return shell.Usage("use NAME=VALUE to set a label and NAME- to remove it, got %q", arg)
 				}
 			}
-			return s.updateNode(ctx, "Labelling", args[0], ch)
+			return nil
 		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return s.updateNode(ctx, c, "Labelling", c.Args[0], ch)
+		}),
 	})
 }
 
-func (s CLI) listNodes(ctx context.Context) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	nodes, err := rack.Nodes(ctx)
+func (s CLI) listNodes(ctx context.Context, c shell.Call) error {
+	nodes, err := c.Rack.Nodes(ctx)
 	if err != nil {
 		return err
 	}
@@ -188,18 +188,14 @@ func (s CLI) twins(n api.Node) string {
 	return strings.Join(lines, "\n")
 }
 
-func (s CLI) nodeInfo(ctx context.Context, node string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	info, err := rack.Node(ctx, node)
+func (s CLI) nodeInfo(ctx context.Context, c shell.Call, node string) error {
+	info, err := c.Rack.Node(ctx, node)
 	if err != nil {
 		return err
 	}
 	return s.Print(info, func() error {
 		n, total := info.Node, info.Node.Available()
-		awaited, err := drainStatus(ctx, rack, info)
+		awaited, err := drainStatus(ctx, c.Rack, info)
 		if err != nil {
 			return err
 		}
@@ -244,14 +240,10 @@ func devices(groups []api.Device) (out []string) {
 	return out
 }
 
-func (s CLI) updateNode(ctx context.Context, doing, node string, ch client.NodeChange) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
+func (s CLI) updateNode(ctx context.Context, c shell.Call, doing, node string, ch client.NodeChange) error {
 	var n api.Node
-	err = s.Step(doing+" node "+shell.OneLine(node), func() (string, error) {
-		n, err = rack.UpdateNode(ctx, node, ch)
+	err := s.Step(doing+" node "+shell.OneLine(node), func() (_ string, err error) {
+		n, err = c.Rack.UpdateNode(ctx, node, ch)
 		switch {
 		case err != nil:
 			return "", err

@@ -52,12 +52,12 @@ func (s CLI) drainCommand() *cobra.Command {
 			"The node fails load balancers' health checks and gets no new processes until\n" +
 			"you run `slipway nodes uncordon`.",
 		Example: "  slipway nodes drain n3\n  slipway nodes drain n3 --yes --no-wait --deadline 1h --reason \"new disk\"",
-		Run: func(ctx context.Context, args []string) error {
+		Run: s.OnRack(func(ctx context.Context, call shell.Call) error {
 			if c.Flags().Changed("deadline") {
 				f.deadline = &deadline
 			}
-			return s.drain(ctx, args[0], f)
-		},
+			return s.drain(ctx, call, call.Args[0], f)
+		}),
 	})
 	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation")
 	c.Flags().BoolVarP(&f.wait, "wait", "w", true, "wait until the processes have moved")
@@ -74,37 +74,33 @@ type drained struct {
 	Drained bool          `json:"drained"` // the node is empty
 }
 
-func (s CLI) drain(ctx context.Context, node string, f drainFlags) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	info, err := rack.Node(ctx, node)
+func (s CLI) drain(ctx context.Context, c shell.Call, node string, f drainFlags) error {
+	info, err := c.Rack.Node(ctx, node)
 	if err != nil {
 		return err
 	}
 	n := info.Node
 	doc := drained{Node: n.ID, Drained: len(info.Processes)+len(movable(info))+len(info.Traffic) == 0}
-	if doc.Plan, err = rack.PlanDrain(ctx, string(n.ID)); err != nil {
+	if doc.Plan, err = c.Rack.PlanDrain(ctx, string(n.ID)); err != nil {
 		return err
 	}
-	if err := s.printDrainPlan(ctx, rack, n, doc.Plan); err != nil {
+	if err := s.printDrainPlan(ctx, c.Rack, n, doc.Plan); err != nil {
 		return err
 	}
 	for _, line := range trafficLines(info.Traffic, true) {
 		s.Say("Clients will keep coming to node %s, by %s", n.Name, line)
 	}
-	s.sayLossesOn(ctx, rack, &info)
+	s.sayLossesOn(ctx, c.Rack, &info)
 	if err := s.confirmDrain(ctx, n, doc.Plan, f); err != nil {
 		return err
 	}
 	began := s.Now()
 	err = s.Step("Draining node "+n.Name, func() (string, error) {
-		_, err := rack.UpdateNode(ctx, string(n.ID), client.NodeChange{Draining: new(true), Deadline: f.deadline})
+		_, err := c.Rack.UpdateNode(ctx, string(n.ID), client.NodeChange{Draining: new(true), Deadline: f.deadline})
 		return "", err
 	})
 	if err == nil && f.wait && !f.noWait {
-		w := &drainWatch{s: s, rack: rack, info: info, plan: doc.Plan, printed: map[string]bool{}, changed: s.Now()}
+		w := &drainWatch{s: s, rack: c.Rack, info: info, plan: doc.Plan, printed: map[string]bool{}, changed: s.Now()}
 		if err = w.await(ctx); err == nil {
 			doc.Drained = len(stayingOf(w.plan))+len(movable(w.info))+len(w.info.Traffic) == 0
 			s.sayDrained(w.info, w.plan, s.Now().Sub(began))

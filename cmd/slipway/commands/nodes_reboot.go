@@ -31,12 +31,15 @@ func (s CLI) rebootCommand() *cobra.Command {
 			"where it stopped.",
 		Example: "  slipway nodes reboot --all --run 'apt-get update && apt-get -y upgrade'\n" +
 			"  slipway nodes reboot n3 --yes",
-		Run: func(ctx context.Context, args []string) error {
+		Check: func(_ context.Context, args []string) error {
 			if all == (len(args) > 0) {
 				return shell.Usage("name the machines to reboot, or add --all; not both")
 			}
-			in.Machines, in.Confirm = args, func(names []string) error {
-				s.sayRebootLosses(ctx, names)
+			return nil
+		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			in.Machines, in.Confirm = c.Args, func(names []string) error {
+				s.sayRebootLosses(ctx, c, names)
 				if yes {
 					return nil
 				}
@@ -49,7 +52,7 @@ func (s CLI) rebootCommand() *cobra.Command {
 				}
 				return s.Print(map[string][]string{"rebooted": rebooted}, shell.Nothing)
 			})
-		},
+		}),
 	})
 	c.Flags().BoolVar(&all, "all", false, "reboot all nodes and servers")
 	c.Flags().StringVar(&in.Run, "run", "", "sh command to run on each machine before the reboot, without a terminal")
@@ -87,14 +90,10 @@ func (s CLI) spreadCommand() *cobra.Command {
 }
 
 // sayRebootLosses says what the databases on some machines lose when they switch. The reboot reports any error itself.
-func (s CLI) sayRebootLosses(ctx context.Context, names []string) {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return
-	}
+func (s CLI) sayRebootLosses(ctx context.Context, c shell.Call, names []string) {
 	for _, name := range names {
-		if info, err := rack.Node(ctx, name); err == nil { // a server may be no node
-			s.sayLossesOn(ctx, rack, &info)
+		if info, err := c.Rack.Node(ctx, name); err == nil { // a server may be no node
+			s.sayLossesOn(ctx, c.Rack, &info)
 		}
 	}
 }

@@ -32,13 +32,13 @@ func (s CLI) removeNodeCommand() *cobra.Command {
 			"machine is a server, that server leaves the rack. The data is moved to\n" +
 			"/var/lib/slipway/removed-TIME, so the machine can rejoin later.",
 		Example: "  slipway nodes remove n3\n  slipway nodes remove n3 --clean",
-		Run: func(ctx context.Context, args []string) error {
-			remove := func() error { return s.removeNode(ctx, args[0], yes) }
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			remove := func() error { return s.removeNode(ctx, c, c.Args[0], yes) }
 			var err error
 			switch {
 			case clean:
 				err = machines.With(s.Shell, options, func(o *machines.Operator) error {
-					return o.Clean(ctx, args[0], reach, deleteData, remove)
+					return o.Clean(ctx, c.Args[0], reach, deleteData, remove)
 				})
 			case deleteData:
 				err = shell.Usage("--delete-data needs --clean")
@@ -48,8 +48,8 @@ func (s CLI) removeNodeCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return s.Print(map[string]any{"node": args[0], "removed": true}, shell.Nothing)
-		},
+			return s.Print(map[string]any{"node": c.Args[0], "removed": true}, shell.Nothing)
+		}),
 	})
 	c.Flags().BoolVar(&clean, "clean", false, "also uninstall Slipway from the machine, over SSH")
 	c.Flags().BoolVar(&deleteData, "delete-data", false, "with --clean: also delete the data on the machine")
@@ -60,12 +60,8 @@ func (s CLI) removeNodeCommand() *cobra.Command {
 }
 
 // removeNode removes a node. Scripts are not asked, because existing ones could not answer.
-func (s CLI) removeNode(ctx context.Context, node string, yes bool) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	info, _ := rack.Node(ctx, node) // the removal reports errors
+func (s CLI) removeNode(ctx context.Context, c shell.Call, node string, yes bool) (err error) {
+	info, _ := c.Rack.Node(ctx, node) // the removal reports errors
 	for _, data := range allData(info.Volumes) {
 		fmt.Fprintf(s.Err, "Node %s has %s\n", shell.OneLine(info.Node.Name), data)
 	}
@@ -80,11 +76,13 @@ func (s CLI) removeNode(ctx context.Context, node string, yes bool) error {
 	if err != nil {
 		return err
 	}
-	err = s.Step("Removing node "+shell.OneLine(node), func() (string, error) { return "", rack.RemoveNode(ctx, node) })
+	err = s.Step("Removing node "+shell.OneLine(node), func() (string, error) {
+		return "", c.Rack.RemoveNode(ctx, node)
+	})
 	if err != nil {
 		return err
 	}
-	s.sayWaysBack(ctx, rack, info.Volumes)
+	s.sayWaysBack(ctx, c.Rack, info.Volumes)
 	return nil
 }
 

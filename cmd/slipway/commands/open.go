@@ -25,16 +25,17 @@ func (s CLI) openCommand() *cobra.Command {
 			"You can omit SERVICE if only one service has a URL, or if the service is called\n" +
 			"web.",
 		Example: "  slipway open\n  slipway open admin /login\n  slipway open --print", Args: shell.Between(0, 2),
-		Run: func(ctx context.Context, args []string) error {
-			return s.open(ctx, args, printOnly || s.JSON)
-		},
+		Check: checkPage,
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			return s.open(ctx, c, printOnly || s.JSON)
+		}),
 	})
 	c.Flags().BoolVar(&printOnly, "print", false, "print the URL without opening it")
 	return c
 }
 
-func (s CLI) open(ctx context.Context, args []string, printOnly bool) error {
-	service, page, err := s.pageOf(ctx, "open", args)
+func (s CLI) open(ctx context.Context, c shell.Call, printOnly bool) error {
+	service, page, err := s.pageOf(ctx, c, "open")
 	if err != nil {
 		return err
 	}
@@ -46,23 +47,30 @@ func (s CLI) open(ctx context.Context, args []string, printOnly bool) error {
 	return s.browse(ctx, address)
 }
 
-// pageOf returns the page that the arguments [SERVICE] [/PATH] of a command name.
-func (s CLI) pageOf(ctx context.Context, command string, args []string) (api.ServiceName, *url.URL, error) {
-	name, path := shell.First(args), ""
+// splitPage returns the service and the path in the arguments of `open` and `apps visit`. Both are optional.
+func splitPage(args []string) (service, path string) {
 	if last := len(args) - 1; last >= 0 && strings.HasPrefix(args[last], "/") {
-		name, path = shell.First(args[:last]), args[last]
-	} else if last == 1 {
-		return "", nil, shell.Usage("the path %.80q does not begin with /", args[1])
+		return shell.First(args[:last]), args[last]
 	}
-	rack, app, err := s.Open(ctx)
+	return shell.First(args), ""
+}
+
+// checkPage refuses a second argument that is not a path.
+func checkPage(_ context.Context, args []string) error {
+	if _, path := splitPage(args); len(args) == 2 && path == "" {
+		return shell.Usage("the path %.80q does not begin with /", args[1])
+	}
+	return nil
+}
+
+// pageOf returns the page that the arguments [SERVICE] [/PATH] of a command name.
+func (s CLI) pageOf(ctx context.Context, c shell.Call, command string) (api.ServiceName, *url.URL, error) {
+	name, path := splitPage(c.Args)
+	services, err := c.Rack.Services(ctx, c.App)
 	if err != nil {
 		return "", nil, err
 	}
-	services, err := rack.Services(ctx, app)
-	if err != nil {
-		return "", nil, err
-	}
-	service, err := serviceToOpen(services, app, api.ServiceName(name), command)
+	service, err := serviceToOpen(services, c.App, api.ServiceName(name), command)
 	if err != nil {
 		return "", nil, err
 	}

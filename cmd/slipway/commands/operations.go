@@ -25,7 +25,7 @@ func (s CLI) operationsCommand() *cobra.Command {
 			"The list covers the whole rack, whichever directory you run the command in.\n" +
 			"Pass -a to list only one app's operations.",
 		Example: "  slipway apps operations\n  slipway apps operations --all -a shop",
-		Run:     func(ctx context.Context, _ []string) error { return s.listOperations(ctx, all) },
+		Run:     s.OnRackOrApp(func(ctx context.Context, c shell.Call) error { return s.listOperations(ctx, c, all) }),
 	}
 	c := s.NewCommand(list)
 	list.Use, list.Short, list.Example = "list", "List operations", "  slipway apps operations list --all"
@@ -54,23 +54,8 @@ func (s CLI) operationsCommand() *cobra.Command {
 	return c
 }
 
-// connectFor connects for a command that is about the app named with -a, or else about the whole rack.
-func (s CLI) connectFor(ctx context.Context) (*client.Client, api.AppName, error) {
-	if s.AppFlag != "" {
-		if err := api.CheckName("app", s.AppFlag); err != nil {
-			return nil, "", shell.Usage("%w", err)
-		}
-	}
-	rack, err := s.Connect(ctx)
-	return rack, api.AppName(s.AppFlag), err
-}
-
-func (s CLI) listOperations(ctx context.Context, all bool) error {
-	rack, app, err := s.connectFor(ctx)
-	if err != nil {
-		return err
-	}
-	ops, err := rack.Operations(ctx, app, all)
+func (s CLI) listOperations(ctx context.Context, c shell.Call, all bool) error {
+	ops, err := c.Rack.Operations(ctx, c.App, all)
 	if err != nil {
 		return err
 	}
@@ -101,17 +86,13 @@ func progressOf(op *api.Operation) string {
 func (s CLI) withOperation(
 	run func(context.Context, *client.Client, api.Operation) error,
 ) func(context.Context, []string) error {
-	return func(ctx context.Context, args []string) error {
-		rack, app, err := s.connectFor(ctx)
+	return s.OnRackOrApp(func(ctx context.Context, c shell.Call) error {
+		op, err := c.Rack.Operation(ctx, c.App, api.OperationID(c.Args[0]))
 		if err != nil {
 			return err
 		}
-		op, err := rack.Operation(ctx, app, api.OperationID(args[0]))
-		if err != nil {
-			return err
-		}
-		return run(ctx, rack, op)
-	}
+		return run(ctx, c.Rack, op)
+	})
 }
 
 func (s CLI) watchOperation(ctx context.Context, rack *client.Client, op api.Operation) error {

@@ -16,7 +16,7 @@ import (
 
 func (s CLI) pipelineCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
-		Use: "pipeline", Short: "Set deployment gates, and propose and approve changes", Run: s.showPipeline,
+		Use: "pipeline", Short: "Set deployment gates, and propose and approve changes", Run: s.OnApp(s.showPipeline),
 		Long: "Show where an app gets its builds from, and its gates: the conditions that a\n" +
 			"deployment must meet, such as a second person's approval. Only admins can\n" +
 			"change these settings.",
@@ -61,16 +61,13 @@ func (s CLI) pipelineCommand() *cobra.Command {
 func (s CLI) changeGates(
 	what string, change func(context.Context, *client.Client, api.AppName) error,
 ) func(context.Context, []string) error {
-	return func(ctx context.Context, _ []string) error {
-		rack, app, err := s.Open(ctx)
-		if err == nil {
-			err = s.Step(what+string(app), func() (string, error) { return "", change(ctx, rack, app) })
-		}
+	return s.OnApp(func(ctx context.Context, c shell.Call) error {
+		err := s.Step(what+string(c.App), func() (string, error) { return "", change(ctx, c.Rack, c.App) })
 		if err != nil {
 			return err
 		}
-		return s.showPipeline(ctx, nil)
-	}
+		return s.showPipeline(ctx, c)
+	})
 }
 
 func (s CLI) pipelineSetCommand() *cobra.Command {
@@ -114,17 +111,15 @@ func (s CLI) pipelineSetCommand() *cobra.Command {
 	return c
 }
 
-func (s CLI) showPipeline(ctx context.Context, _ []string) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	list, err := rack.Pipelines(ctx, app)
+func (s CLI) showPipeline(ctx context.Context, c shell.Call) error {
+	list, err := c.Rack.Pipelines(ctx, c.App)
 	if err != nil {
 		return err
 	}
 	if len(list) == 0 {
-		return s.Print(api.AppPipeline{App: app}, func() error { return s.Println(fmt.Sprintf("%s has no gates.", app)) })
+		return s.Print(api.AppPipeline{App: c.App}, func() error {
+			return s.Println(fmt.Sprintf("%s has no gates.", c.App))
+		})
 	}
 	return s.Print(list[0], func() error { return s.PrintFields(pipelineFields(&list[0].Pipeline)...) })
 }

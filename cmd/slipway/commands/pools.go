@@ -16,7 +16,7 @@ import (
 )
 
 func (s CLI) poolsCommand() *cobra.Command {
-	list := func(ctx context.Context, _ []string) error { return s.listPools(ctx) }
+	list := s.OnRack(s.listPools)
 	c := s.NewCommand(shell.Command{
 		Use: "pools", Short: "List node pools, and configure placement and autoscaling", Run: list,
 		Example: "  slipway rack pools\n  slipway rack pools set front --strategy spread\n" +
@@ -70,7 +70,16 @@ func (s CLI) setPoolCommand() *cobra.Command {
 			"  slipway rack pools set front --min 1 --max 5 --provider aws --group slipway-front\n" +
 			"  slipway rack pools set front --headroom 20 --idle 30m --price 48.50\n" +
 			"  slipway rack pools set front --target-groups ARN",
-		Run: func(ctx context.Context, args []string) error { return s.setPool(ctx, api.PoolName(args[0]), f) },
+		Check: func(_ context.Context, args []string) error {
+			some := pools.Pool{Pool: api.Pool{Name: api.PoolName(args[0])}, Growth: &pools.Growth{Provider: pools.Command}}
+			if _, err := f.settings(some); err != nil {
+				return err // whatever the pool is like
+			}
+			return nil
+		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return s.setPool(ctx, c, api.PoolName(c.Args[0]), f)
+		}),
 	})
 	f.changed = func(flag string) bool { return c.Flags().Changed(flag) }
 	c.Flags().StringVar(&f.strategy, "strategy", "", "binpack or spread")
@@ -151,18 +160,10 @@ func (f *poolFlags) settings(now pools.Pool) (pools.Settings, error) {
 	return out, nil
 }
 
-func (s CLI) setPool(ctx context.Context, name api.PoolName, f poolFlags) error {
-	some := pools.Pool{Pool: api.Pool{Name: name}, Growth: &pools.Growth{Provider: pools.Command}}
-	if _, err := f.settings(some); err != nil {
-		return err // whatever the pool is like
-	}
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
+func (s CLI) setPool(ctx context.Context, c shell.Call, name api.PoolName, f poolFlags) error {
 	now := pools.Pool{Pool: api.Pool{Name: name}}
 	if slices.ContainsFunc(growthFlags, f.changed) {
-		all, err := rack.DescribePools(ctx)
+		all, err := c.Rack.DescribePools(ctx)
 		if err != nil {
 			return err
 		}
@@ -175,7 +176,7 @@ func (s CLI) setPool(ctx context.Context, name api.PoolName, f poolFlags) error 
 		return err
 	}
 	err = s.Step("Updating pool "+string(name), func() (string, error) {
-		now, err = rack.SetPool(ctx, change)
+		now, err = c.Rack.SetPool(ctx, change)
 		text := "strategy " + string(now.Strategy)
 		if g := now.Growth; g != nil {
 			text += fmt.Sprintf(", %d to %d nodes from %s", g.Min, g.Max, g.From())
@@ -191,12 +192,8 @@ func (s CLI) setPool(ctx context.Context, name api.PoolName, f poolFlags) error 
 	return s.Print(now, shell.Nothing)
 }
 
-func (s CLI) listPools(ctx context.Context) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	all, err := rack.DescribePools(ctx)
+func (s CLI) listPools(ctx context.Context, c shell.Call) error {
+	all, err := c.Rack.DescribePools(ctx)
 	if err != nil {
 		return err
 	}

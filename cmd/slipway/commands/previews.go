@@ -15,8 +15,9 @@ import (
 )
 
 func (s CLI) previewsCommand() *cobra.Command {
+	var pull int64
 	c := s.NewCommand(shell.Command{
-		Use: "previews", Short: "Deploy a preview app for each pull request", Run: s.listPreviews,
+		Use: "previews", Short: "Deploy a preview app for each pull request", Run: s.OnApp(s.listPreviews),
 		Long: "List the app's pull requests and their previews. A preview is a separate app\n" +
 			"that runs a pull request's code.\n\n" +
 			"To use previews, connect the app to a repository with `slipway git connect`,\n" +
@@ -30,9 +31,9 @@ func (s CLI) previewsCommand() *cobra.Command {
 			Loss:    s.appLoses("loses all its previews, with their data, settings and variables."),
 			Long: "Turn previews off for an app. This removes the existing previews, along with\n" +
 				"the preview settings and variables.",
-			Run: func(ctx context.Context, _ []string) error {
-				return s.changeGit(ctx, "Disabling the previews of", (*client.Client).DisablePreviews)
-			},
+			Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+				return s.changeGit(ctx, c, "Disabling the previews of", (*client.Client).DisablePreviews)
+			}),
 		}),
 		s.NewCommand(shell.Command{
 			Use: "approve PULL COMMIT", Short: "Approve a commit from a fork for a preview", Args: shell.Between(2, 2),
@@ -40,15 +41,18 @@ func (s CLI) previewsCommand() *cobra.Command {
 				"it will run on your rack. PULL is the pull request's number, and COMMIT is the\n" +
 				"full commit hash. Each new commit needs its own approval.",
 			Example: "  slipway git previews approve 12 3f786850e387550fdab836ed7e6dc881de23001b -a shop",
-			Run: func(ctx context.Context, args []string) error {
-				pull, err := strconv.ParseInt(args[0], 10, 32)
-				if err != nil {
+			Check: func(_ context.Context, args []string) (err error) {
+				if pull, err = strconv.ParseInt(args[0], 10, 32); err != nil {
 					return shell.Usage("%q is not the number of a pull request", args[0])
 				}
-				return s.changeGit(ctx, "Approving for", func(c *client.Client, ctx context.Context, a api.AppName) error {
-					return c.ApprovePreview(ctx, a, int(pull), args[1])
-				})
+				return nil
 			},
+			Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+				approve := func(rack *client.Client, ctx context.Context, app api.AppName) error {
+					return rack.ApprovePreview(ctx, app, int(pull), c.Args[1])
+				}
+				return s.changeGit(ctx, c, "Approving for", approve)
+			}),
 		}))
 	return c
 }
@@ -56,7 +60,7 @@ func (s CLI) previewsCommand() *cobra.Command {
 func (s CLI) enablePreviewsCommand() *cobra.Command {
 	var asked api.PreviewSettings
 	var unset []string
-	login := false
+	login, set := false, map[string]string{}
 	var c *cobra.Command
 	c = s.NewCommand(shell.Command{
 		Use: "enable [NAME=VALUE...]", Short: "Turn previews on, or change their settings", Args: shell.Between(0, 1000),
@@ -68,8 +72,7 @@ func (s CLI) enablePreviewsCommand() *cobra.Command {
 			"commit.",
 		Example: "  slipway git previews enable -a shop PAYMENTS=sandbox --seed bin/seed\n" +
 			"  slipway git previews enable -a shop --mask bin/mask --login --label preview",
-		Run: func(ctx context.Context, args []string) error {
-			set := map[string]string{}
+		Check: func(_ context.Context, args []string) error {
 			for _, arg := range args {
 				name, value, ok := strings.Cut(arg, "=")
 				set[name] = value
@@ -77,7 +80,10 @@ func (s CLI) enablePreviewsCommand() *cobra.Command {
 					return shell.Usage("write a variable as NAME=VALUE")
 				}
 			}
-			return s.changeGit(ctx, "Enabling previews of", func(rack *client.Client, ctx context.Context, a api.AppName) error {
+			return nil
+		},
+		Run: s.OnApp(func(ctx context.Context, call shell.Call) error {
+			enable := func(rack *client.Client, ctx context.Context, a api.AppName) error {
 				g, err := connectionOf(ctx, rack, a)
 				if err != nil {
 					return err
@@ -87,8 +93,9 @@ func (s CLI) enablePreviewsCommand() *cobra.Command {
 					asked.Visitors = map[bool]api.Visitors{true: api.VisitorsLogin, false: api.VisitorsAnyone}[login]
 				}
 				return rack.EnablePreviews(ctx, a, asked, set, unset)
-			})
-		},
+			}
+			return s.changeGit(ctx, call, "Enabling previews of", enable)
+		}),
 	})
 	f := c.Flags()
 	f.IntVar(&asked.Max, "max", 0, "maximum number of previews at a time (default 5)")
@@ -120,18 +127,14 @@ func keepPreviewSettings(asked, old *api.PreviewSettings, changed func(flag stri
 	}
 }
 
-func (s CLI) listPreviews(ctx context.Context, _ []string) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	g, err := connectionOf(ctx, rack, app)
+func (s CLI) listPreviews(ctx context.Context, c shell.Call) error {
+	g, err := connectionOf(ctx, c.Rack, c.App)
 	if err != nil {
 		return err
 	}
 	return s.Print(g.Pulls, func() error {
 		if g.Previews == nil {
-			s.Say("Pull requests of %s get no previews. To change that: slipway git previews enable -a %[1]s", app)
+			s.Say("Pull requests of %s get no previews. To change that: slipway git previews enable -a %[1]s", c.App)
 		}
 		var rows [][]string
 		for _, p := range g.Pulls {

@@ -51,26 +51,22 @@ func (s CLI) newPromoteCommand() *cobra.Command {
 			"deployment waits as a proposal and the command exits with code 3.\n\n" +
 			"During a canary deployment, --continue skips the remaining wait and moves the\n" +
 			"next share of clients to the new release.",
-		Example: "  slipway releases promote RABCDEFGHIJ\n  slipway promote --continue", Args: shell.Between(0, 1),
-		Run: func(ctx context.Context, args []string) error {
-			rack, app, err := s.Open(ctx)
-			if err != nil {
-				return err
-			}
+		Example: "  slipway promote RABCDEFGHIJ\n  slipway promote --continue", Args: shell.Between(0, 1),
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
 			if p.Continue && p.rehearse {
 				return shell.Usage("--continue starts no deployment, so there is none to rehearse")
 			}
-			if from != "" && (p.Continue || len(args) > 0) {
+			if from != "" && (p.Continue || len(c.Args) > 0) {
 				return shell.Usage("--from promotes what the other app runs, so it takes no release and no --continue")
 			}
 			if from != "" {
-				return s.promoteFrom(ctx, rack, app, api.AppName(from), p)
+				return s.promoteFrom(ctx, c.Rack, c.App, api.AppName(from), p)
 			}
 			if p.Continue {
-				return s.continueCanary(ctx, rack, app, args, p)
+				return s.continueCanary(ctx, c.Rack, c.App, c.Args, p)
 			}
-			return s.promote(ctx, rack, app, shell.First(args), p)
-		},
+			return s.promote(ctx, c.Rack, c.App, shell.First(c.Args), p)
+		}),
 	})
 	c.Flags().BoolVarP(&p.Wait, "wait", "w", true, "wait for the deployment to finish")
 	c.Flags().StringVar(&from, "from", "", "deploy the images that this other app is running")

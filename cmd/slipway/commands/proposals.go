@@ -16,7 +16,7 @@ import (
 
 func (s CLI) proposalsCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
-		Use: "proposals", Short: "List, approve and reject proposals", Run: s.listProposals,
+		Use: "proposals", Short: "List, approve and reject proposals", Run: s.OnRack(s.listProposals),
 		Long: "List the proposals: changes that are waiting for an approval or another gate.\n" +
 			"Recently closed proposals are listed too.",
 		Example: "  slipway pipeline proposals\n  slipway pipeline proposals info PABCDEFGHIJ\n" +
@@ -82,26 +82,18 @@ func (s CLI) proposalCommand(
 	return s.NewCommand(shell.Command{
 		Use: verb + " PROPOSAL", Short: short, Long: long, Args: shell.Between(1, 1),
 		Example: "  slipway pipeline proposals " + verb + " PABCDEFGHIJ",
-		Run: func(ctx context.Context, args []string) error {
-			rack, app, err := s.Open(ctx)
-			if err != nil {
-				return err
-			}
-			return run(ctx, rack, app, api.ProposalID(args[0]))
-		},
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			return run(ctx, c.Rack, c.App, api.ProposalID(c.Args[0]))
+		}),
 	})
 }
 
-func (s CLI) listProposals(ctx context.Context, _ []string) error {
+func (s CLI) listProposals(ctx context.Context, c shell.Call) error {
 	app, err := s.AppOrAll(ctx)
 	if err != nil {
 		return err
 	}
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	list, err := rack.Proposals(ctx, app)
+	list, err := c.Rack.Proposals(ctx, app)
 	if err != nil {
 		return err
 	}

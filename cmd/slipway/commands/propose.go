@@ -28,12 +28,10 @@ func (s CLI) proposeCommand() *cobra.Command {
 			Long: short + ".\n\n" +
 				"Run `slipway pipeline proposals` to see the proposal's status.",
 			Example: "  slipway pipeline propose " + example, Args: shell.Between(least, most),
-			Run: func(ctx context.Context, args []string) error {
-				if err := read(ctx, args); err != nil {
-					return err
-				}
-				return s.propose(ctx, change)
-			},
+			Check: read,
+			Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+				return s.propose(ctx, c, change)
+			}),
 		})
 		c.AddCommand(sub)
 		return sub
@@ -85,12 +83,8 @@ func (s CLI) proposeCommand() *cobra.Command {
 	return c
 }
 
-func (s CLI) propose(ctx context.Context, change api.ProposedChange) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	p, err := rack.Propose(ctx, app, change)
+func (s CLI) propose(ctx context.Context, c shell.Call, change api.ProposedChange) error {
+	p, err := c.Rack.Propose(ctx, c.App, change)
 	if err != nil {
 		return err
 	}

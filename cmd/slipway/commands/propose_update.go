@@ -21,24 +21,20 @@ func (s CLI) proposeUpdateCommand() *cobra.Command {
 			"update.\n\n" +
 			"With `updates: true` in the manifest, the rack does this every night.",
 		Example: "  slipway pipeline propose update",
-		Run:     func(ctx context.Context, _ []string) error { return s.proposeUpdate(ctx) },
+		Run:     s.OnApp(s.proposeUpdate),
 	})
 }
 
 // proposeUpdate begins an update, and waits for the result of its trial.
-func (s CLI) proposeUpdate(ctx context.Context) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	p, err := rack.Propose(ctx, app, api.ProposedChange{Kind: api.ProposeUpdate})
+func (s CLI) proposeUpdate(ctx context.Context, c shell.Call) error {
+	p, err := c.Rack.Propose(ctx, c.App, api.ProposedChange{Kind: api.ProposeUpdate})
 	if err != nil {
 		return err
 	}
 	id, said := p.ID, ""
-	work := proposalWork(app, "trial", id)
+	work := proposalWork(c.App, "trial", id)
 	err = s.Await(ctx, work, proposalPoll, func() (_ bool, err error) {
-		if p, err = rack.Proposal(ctx, app, id, false); err != nil || !p.Closed(api.GateTrial) {
+		if p, err = c.Rack.Proposal(ctx, c.App, id, false); err != nil || !p.Closed(api.GateTrial) {
 			return true, err
 		}
 		if now := p.Trial.Doing(); now != said {
@@ -51,7 +47,7 @@ func (s CLI) proposeUpdate(ctx context.Context) error {
 	case err != nil:
 		return err
 	case p.Status == api.ProposalNeedless:
-		return s.sayNoUpdate(ctx, rack, &p)
+		return s.sayNoUpdate(ctx, c.Rack, &p)
 	case p.Status != api.ProposalWaiting && p.Status != api.ProposalDone:
 		return p.Unfinished()
 	}

@@ -20,6 +20,7 @@ import (
 
 func (s CLI) proxyCommand() *cobra.Command {
 	secure := false
+	var all []*forward
 	c := s.NewCommand(shell.Command{
 		Use: "proxy [LOCAL:]PROCESS|SERVICE[.APP]:PORT...", Short: "Forward local ports to processes",
 		Long: "Forward local ports to TCP ports of running processes, including ports that are\n" +
@@ -30,9 +31,13 @@ func (s CLI) proxyCommand() *cobra.Command {
 		Example: "  slipway ps proxy web:3000\n  slipway ps proxy 15432:db:5432 0:web:3000\n" +
 			"  slipway ps proxy web.shop:3000",
 		Args: shell.Between(1, -1),
-		Run: func(ctx context.Context, args []string) error {
-			return s.proxyWith(ctx, args, secure)
+		Check: func(_ context.Context, args []string) (err error) {
+			all, err = s.parseForwards(args, secure)
+			return err
 		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return s.proxy(ctx, c.Rack, all)
+		}),
 	})
 	c.Flags().BoolVarP(&secure, "tls", "t", false, "connect to the remote port with TLS, without verifying its certificate")
 	return c
@@ -49,31 +54,27 @@ type forward struct {
 	tls    bool
 }
 
-// proxy forwards connections from local ports to processes until it is interrupted.
-func (s CLI) proxy(ctx context.Context, args []string) error {
-	return s.proxyWith(ctx, args, false)
-}
-
-// proxyWith is proxy with the choice of TLS for the remote ports.
-func (s CLI) proxyWith(ctx context.Context, args []string, secure bool) error {
+// parseForwards reads the ports to forward. secure chooses TLS for the remote ports.
+func (s CLI) parseForwards(args []string, secure bool) ([]*forward, error) {
 	var all []*forward
 	for _, arg := range args {
 		f, err := parseForward(arg)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if f.App == "" {
 			if f.App, err = s.AppIn("."); err != nil {
-				return err
+				return nil, err
 			}
 		}
 		f.tls = secure
 		all = append(all, f)
 	}
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
+	return all, nil
+}
+
+// proxy forwards connections from local ports to processes until it is interrupted.
+func (s CLI) proxy(ctx context.Context, rack *client.Client, all []*forward) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var listeners []net.Listener

@@ -16,10 +16,10 @@ func (s CLI) psCommand() *cobra.Command {
 	f := client.ProcessFilter{}
 	everywhere := false
 	var service, release string
-	list := func(ctx context.Context, _ []string) error {
+	list := s.OnRack(func(ctx context.Context, c shell.Call) error {
 		f.Service, f.Release = api.ServiceName(service), api.ReleaseID(release)
-		return s.listProcesses(ctx, f, everywhere)
-	}
+		return s.listProcesses(ctx, c, f, everywhere)
+	})
 	c := s.NewCommand(shell.Command{
 		Use: "ps", Short: "List processes and services, copy files and forward ports", Run: list,
 		Long: "List the app's processes. A process is one container: a copy of a service, a\n" +
@@ -39,7 +39,7 @@ func (s CLI) psCommand() *cobra.Command {
 			Use: "info PROCESS", Names: shell.ProcessNames, Short: "Show a process's details",
 			Long:    "Show the details of a process, whether it is still running or has exited.",
 			Example: "  slipway ps info pabcdefghij", Args: shell.Between(1, 1),
-			Run: func(ctx context.Context, args []string) error { return s.processInfo(ctx, args[0]) },
+			Run: s.OnApp(func(ctx context.Context, c shell.Call) error { return s.processInfo(ctx, c, c.Args[0]) }),
 		}),
 		s.NewCommand(shell.Command{
 			Use: "stop PROCESS...", Names: shell.ProcessNames, Short: "Stop processes", Example: "  slipway ps stop pabcdefghij",
@@ -47,25 +47,21 @@ func (s CLI) psCommand() *cobra.Command {
 			Long: "Stop processes. If a process is a copy of a service, the rack starts a\n" +
 				"replacement. A one-off process is not replaced. To run fewer copies, use\n" +
 				"`slipway scale`.",
-			Run: s.stopProcesses,
+			Run: s.OnApp(s.stopProcesses),
 		}),
 	)
 	return c
 }
 
 // listProcesses prints the processes that match.
-func (s CLI) listProcesses(ctx context.Context, f client.ProcessFilter, everywhere bool) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
+func (s CLI) listProcesses(ctx context.Context, c shell.Call, f client.ProcessFilter, everywhere bool) (err error) {
 	if !everywhere {
 		if f.App, err = s.AppOrAll(ctx); err != nil {
 			return err
 		}
 		everywhere = f.App == ""
 	}
-	processes, err := rack.Processes(ctx, f)
+	processes, err := c.Rack.Processes(ctx, f)
 	if err != nil {
 		return err
 	}
@@ -95,7 +91,7 @@ func (s CLI) listProcesses(ctx context.Context, f client.ProcessFilter, everywhe
 		if everywhere || f.Release != "" {
 			return nil
 		}
-		services, err := rack.Services(ctx, f.App)
+		services, err := c.Rack.Services(ctx, f.App)
 		s.NoteSleep(services, f.Service)
 		s.noteMissing(f, services, processes)
 		return err
@@ -139,12 +135,8 @@ func (s CLI) notePauses(processes []api.ProcessInfo) {
 	}
 }
 
-func (s CLI) processInfo(ctx context.Context, id string) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	p, err := rack.Process(ctx, app, api.ProcessID(id))
+func (s CLI) processInfo(ctx context.Context, c shell.Call, id string) error {
+	p, err := c.Rack.Process(ctx, c.App, api.ProcessID(id))
 	if err != nil {
 		return err
 	}
@@ -166,16 +158,14 @@ func (s CLI) processInfo(ctx context.Context, id string) error {
 	})
 }
 
-func (s CLI) stopProcesses(ctx context.Context, ids []string) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	for _, id := range ids {
-		err := s.Step("Stopping "+id, func() (string, error) { return "", rack.StopProcess(ctx, app, api.ProcessID(id)) })
+func (s CLI) stopProcesses(ctx context.Context, c shell.Call) error {
+	for _, id := range c.Args {
+		err := s.Step("Stopping "+id, func() (string, error) {
+			return "", c.Rack.StopProcess(ctx, c.App, api.ProcessID(id))
+		})
 		if err != nil {
 			return err
 		}
 	}
-	return s.Print(map[string]any{"stopped": ids}, shell.Nothing)
+	return s.Print(map[string]any{"stopped": c.Args}, shell.Nothing)
 }

@@ -20,12 +20,8 @@ func (s CLI) rackCommand() *cobra.Command {
 		Long: "Show an overview of the rack: its domain, its machines, and how much of their\n" +
 			"capacity is reserved. Use the subcommands to install, upgrade, back up and\n" +
 			"configure the rack.",
-		Run: func(ctx context.Context, _ []string) error {
-			rack, err := s.Connect(ctx)
-			if err != nil {
-				return err
-			}
-			info, err := rack.Rack(ctx)
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			info, err := c.Rack.Rack(ctx)
 			if err != nil {
 				return err
 			}
@@ -41,7 +37,7 @@ func (s CLI) rackCommand() *cobra.Command {
 					"CPU", fmt.Sprintf("%s of %s reserved", info.Used.CPU, info.Capacity.CPU),
 					"Memory", fmt.Sprintf("%s of %s reserved", info.Used.Memory, info.Capacity.Memory))
 			})
-		},
+		}),
 	})
 	c.AddCommand(s.serversCommand(), s.upgradeCommand(), s.caCommand(), s.joinTokenCommand(), s.backupCommand(),
 		s.rackPsCommand(), s.rackLogsCommand(), s.accessCommand(), s.rackInstallCommand(),
@@ -58,12 +54,8 @@ func (s CLI) serversCommand() *cobra.Command {
 		Long: "List the rack's servers: the machines that store its state and decide what runs\n" +
 			"where. The rack needs more than half of the voting servers to be reachable.\n\n" +
 			"FILES says whether a server has all images, sources and backups.",
-		Run: func(ctx context.Context, _ []string) error {
-			rack, err := s.Connect(ctx)
-			if err != nil {
-				return err
-			}
-			servers, err := rack.Servers(ctx)
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			servers, err := c.Rack.Servers(ctx)
 			if err != nil {
 				return err
 			}
@@ -75,7 +67,7 @@ func (s CLI) serversCommand() *cobra.Command {
 				}
 				return s.Table([]string{"ID", "NAME", "STATUS", "ROLE", "ADDRESS", "VERSION", "JOINED", "FILES"}, rows)
 			})
-		},
+		}),
 	})
 	c.AddCommand(s.removeServerCommand())
 	return c
@@ -102,22 +94,18 @@ func (s CLI) removeServerCommand() *cobra.Command {
 			"you must empty its data directory.\n\n" +
 			"The rack refuses if the remaining servers would have no majority, or if they\n" +
 			"lack an image, a source or a backup that this server may have.",
-		Run: func(ctx context.Context, args []string) error {
-			rack, err := s.Connect(ctx)
-			if err != nil {
-				return err
-			}
-			err = s.Step("Removing server "+shell.OneLine(args[0]), func() (string, error) {
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			err := s.Step("Removing server "+shell.OneLine(c.Args[0]), func() (string, error) {
 				if force {
-					return "", rack.ForceRemoveServer(ctx, args[0])
+					return "", c.Rack.ForceRemoveServer(ctx, c.Args[0])
 				}
-				return "", rack.RemoveServer(ctx, args[0])
+				return "", c.Rack.RemoveServer(ctx, c.Args[0])
 			})
 			if err != nil {
 				return err
 			}
-			return s.Print(map[string]string{"server": args[0]}, func() error { return nil })
-		},
+			return s.Print(map[string]string{"server": c.Args[0]}, func() error { return nil })
+		}),
 	})
 	c.Flags().BoolVar(&force, "force", false, "remove it even if the rack loses its majority or the last copy of a file")
 	return c
@@ -141,22 +129,19 @@ func (s CLI) joinTokenCommand() *cobra.Command {
 		Long: "Create and print a new token that servers or agents use to join the rack. The\n" +
 			"token is shown only once, and the previous token is revoked. Machines that have\n" +
 			"already joined are not affected.",
-		Run: func(ctx context.Context, args []string) error {
-			rack, err := s.Connect(ctx)
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			token, err := c.Rack.RotateJoinToken(ctx, c.Args[0])
 			if err != nil {
 				return err
 			}
-			token, err := rack.RotateJoinToken(ctx, args[0])
-			if err != nil {
-				return err
-			}
-			return s.Print(map[string]string{"role": args[0], "token": token}, func() error { return s.Println(token) })
-		},
+			return s.Print(map[string]string{"role": c.Args[0], "token": token}, func() error { return s.Println(token) })
+		}),
 	})
 }
 
 func (s CLI) backupCommand() *cobra.Command {
 	var file string
+	var secret string
 	c := s.NewCommand(shell.Command{
 		Use: "backup FILE", Short: "Back up the rack to a file", Args: shell.Between(1, 1),
 		Example: "  slipway rack backup rack.backup --passphrase-file key\n  slipway rack backup rack.backup < key",
@@ -165,13 +150,17 @@ func (s CLI) backupCommand() *cobra.Command {
 			"rack from the backup, run `slipwayd restore`.\n\n" +
 			"The passphrase is read from standard input or from --passphrase-file. Keep it\n" +
 			"safe: the backup cannot be restored without it.",
-		Run: func(ctx context.Context, args []string) error {
-			size, err := s.backUpRack(ctx, args[0], file)
+		Check: func(ctx context.Context, _ []string) (err error) {
+			secret, err = s.readPassphrase(ctx, file)
+			return err
+		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			size, err := s.backUpRack(ctx, c, c.Args[0], secret)
 			if err != nil {
 				return err
 			}
-			return s.Print(map[string]any{"file": args[0], "bytes": size}, shell.Nothing)
-		},
+			return s.Print(map[string]any{"file": c.Args[0], "bytes": size}, shell.Nothing)
+		}),
 	})
 	c.Flags().StringVar(&file, "passphrase-file", "", "file with the passphrase")
 	return c
@@ -189,17 +178,9 @@ func (s CLI) readPassphrase(ctx context.Context, file string) (string, error) {
 	return strings.TrimRight(string(b), "\r\n"), nil
 }
 
-func (s CLI) backUpRack(ctx context.Context, path, passphraseFile string) (size int64, err error) {
-	secret, err := s.readPassphrase(ctx, passphraseFile)
-	if err != nil {
-		return 0, err
-	}
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return 0, err
-	}
+func (s CLI) backUpRack(ctx context.Context, c shell.Call, path, secret string) (size int64, err error) {
 	err = s.Step("Writing "+shell.OneLine(path), func() (string, error) {
-		size, err = durable.Write(path, func(w io.Writer) error { return rack.Backup(ctx, w, secret) })
+		size, err = durable.Write(path, func(w io.Writer) error { return c.Rack.Backup(ctx, w, secret) })
 		return api.Bytes(size).String(), err
 	})
 	return size, err

@@ -27,6 +27,7 @@ func accessRoles() map[string]string {
 
 func (s CLI) accessCommand() *cobra.Command {
 	role, expires, hours := "", "12h", 0
+	var life time.Duration
 	c := s.NewCommand(shell.Command{
 		Use: "access", Short: "Create a RACK_URL for the convox CLI",
 		Long: "Create a token and print it as a RACK_URL, for the convox CLI and other\n" +
@@ -34,20 +35,22 @@ func (s CLI) accessCommand() *cobra.Command {
 			"which Convox calls admin, write and read. To list or remove these tokens, use\n" +
 			"`slipway rack tokens`.",
 		Example: "  slipway rack access --role write\n  slipway rack access --role read --expires 90d",
-		Run: func(ctx context.Context, _ []string) error {
-			known, ok := accessRoles()[role]
-			if !ok {
+		Check: func(_ context.Context, _ []string) (err error) {
+			if accessRoles()[role] == "" {
 				return shell.Usage("--role must be admin, deployer or viewer; write and read work too")
 			}
-			life, err := shell.ParseLife(expires)
+			life, err = shell.ParseLife(expires)
 			if err != nil {
 				return err
 			}
 			if hours > 0 {
 				life = time.Duration(hours) * time.Hour
 			}
-			return s.access(ctx, known, life)
+			return nil
 		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return s.access(ctx, c, accessRoles()[role], life)
+		}),
 	})
 	c.Flags().StringVar(&role, "role", "", "admin, deployer or viewer")
 	c.Flags().StringVar(&expires, "expires", expires, "how long the token lasts, such as 90d or 12h, or never")
@@ -55,18 +58,14 @@ func (s CLI) accessCommand() *cobra.Command {
 	return c
 }
 
-func (s CLI) access(ctx context.Context, role string, life time.Duration) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	host, err := s.apiHost(ctx, rack)
+func (s CLI) access(ctx context.Context, c shell.Call, role string, life time.Duration) error {
+	host, err := s.apiHost(ctx, c.Rack)
 	if err != nil {
 		return err
 	}
 	random := make([]byte, 6)
 	_, _ = rand.Read(random) // documented to never fail
-	token, secret, err := rack.CreateToken(ctx,
+	token, secret, err := c.Rack.CreateToken(ctx,
 		client.NewToken{Name: "jwt-" + role + "-" + hex.EncodeToString(random), Role: role, Life: life})
 	if err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 
 func (s CLI) bucketCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
-		Use: "bucket", Short: "Back up the rack and its data to an S3 bucket", Run: s.showBucket,
+		Use: "bucket", Short: "Back up the rack and its data to an S3 bucket", Run: s.OnRack(s.showBucket),
 		Long: "Show the status of the S3-compatible bucket that the whole rack can be restored\n" +
 			"from. You see how old the rack's state in the bucket is, and how much of each\n" +
 			"database and volume you would lose if all machines were lost now.\n\n" +
@@ -23,6 +23,7 @@ func (s CLI) bucketCommand() *cobra.Command {
 		Example: "  slipway rack bucket\n  slipway rack bucket set backups --endpoint https://s3.example.com --access-key ann < secret",
 	})
 	at := api.BackupStore{}
+	var secret string
 	set := s.NewCommand(shell.Command{
 		Use: "set BUCKET", Short: "Start backing up the rack to a bucket", Args: shell.Between(1, 1),
 		Long: "Keep an encrypted copy of the rack's state, images and backups in an\n" +
@@ -32,32 +33,27 @@ func (s CLI) bucketCommand() *cobra.Command {
 			"The key needs read, write and list permissions, which are tested immediately.\n" +
 			"Without delete permission, expired files stay in the bucket.",
 		Example: "  slipway rack bucket set backups --endpoint https://s3.eu-west-1.amazonaws.com --region eu-west-1 --access-key AK < secret",
-		Run: func(ctx context.Context, args []string) error {
+		Check: func(ctx context.Context, args []string) (err error) {
 			at.Bucket = args[0]
 			if at.Endpoint == "" || at.AccessKey == "" {
 				return shell.Usage("a bucket needs --endpoint and --access-key")
 			}
-			secret, err := "", error(nil)
 			if at.AccessKey != api.RoleKey {
 				secret, err = s.ReadSecret(ctx, "Secret key: ")
 			}
-			if err != nil {
-				return err
-			}
-			rack, err := s.Connect(ctx)
-			if err != nil {
-				return err
-			}
-			err = s.Step("Trying bucket "+shell.OneLine(at.Bucket), func() (string, error) {
-				at, err = rack.SetBackupStore(ctx, at, secret)
+			return err
+		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			err := s.Step("Trying bucket "+shell.OneLine(at.Bucket), func() (_ string, err error) {
+				at, err = c.Rack.SetBackupStore(ctx, at, secret)
 				return "", err
 			})
 			if err != nil {
 				return err
 			}
 			s.sayBucketNotes(at)
-			return s.finishBucket(ctx, at)
-		},
+			return s.finishBucket(ctx, c, at)
+		}),
 	})
 	set.Flags().StringVar(&at.Endpoint, "endpoint", "", "URL of the S3-compatible service")
 	set.Flags().StringVar(&at.Region, "region", "", "region of the bucket, if the service has regions")
@@ -68,18 +64,14 @@ func (s CLI) bucketCommand() *cobra.Command {
 		Example: "  slipway rack bucket remove",
 		Long: "Stop copying the rack's data to the bucket. The files already in the bucket\n" +
 			"stay there, but the rack no longer uses them.",
-		Run: func(ctx context.Context, _ []string) error {
-			rack, err := s.Connect(ctx)
-			if err != nil {
-				return err
-			}
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
 			if err := s.Step("Removing the bucket", func() (string, error) {
-				return "", rack.RemoveBackupStore(ctx)
+				return "", c.Rack.RemoveBackupStore(ctx)
 			}); err != nil {
 				return err
 			}
 			return s.Print(map[string]any{"removed": true}, shell.Nothing)
-		},
+		}),
 	}))
 	return c
 }
@@ -90,17 +82,13 @@ func (s CLI) sayBucketNotes(at api.BackupStore) {
 	}
 }
 
-func (s CLI) showBucket(ctx context.Context, _ []string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	at, err := rack.BackupStore(ctx)
+func (s CLI) showBucket(ctx context.Context, c shell.Call) error {
+	at, err := c.Rack.BackupStore(ctx)
 	if err != nil {
 		return err
 	}
 	return s.Print(at, func() error {
-		defer s.noteDataAtAWS(ctx, rack)
+		defer s.noteDataAtAWS(ctx, c.Rack)
 		return s.printBucket(at)
 	})
 }
@@ -234,14 +222,10 @@ func (s CLI) checkBucketCommand() *cobra.Command {
 			"Even without this command, the rack checks every hour that each file exists,\n" +
 			"and reads each file once a week.",
 		Example: "  slipway rack bucket check",
-		Run: func(ctx context.Context, _ []string) error {
-			rack, err := s.Connect(ctx)
-			if err != nil {
-				return err
-			}
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
 			var at api.BackupStore
-			err = s.Step("Reading the bucket", func() (string, error) {
-				if at, err = rack.CheckBucket(ctx); err != nil {
+			err := s.Step("Reading the bucket", func() (_ string, err error) {
+				if at, err = c.Rack.CheckBucket(ctx); err != nil {
 					return "", err
 				}
 				return "", damageOf(at.Recovery)
@@ -251,7 +235,7 @@ func (s CLI) checkBucketCommand() *cobra.Command {
 				return err
 			}
 			return s.Print(at, shell.Nothing)
-		},
+		}),
 	})
 }
 

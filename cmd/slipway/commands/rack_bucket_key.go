@@ -23,29 +23,21 @@ const oldKeyNote = "The old key still opens the states of former lives, and copi
 	"state never change. If others know it, change the keys of the bucket too, and delete those states."
 
 // finishBucket gives a rack whose bucket was just set its recovery key, unless it has one.
-func (s CLI) finishBucket(ctx context.Context, at api.BackupStore) error {
-	if at.Recovery == nil {
-		s.Say("NOTE: the bucket gets only the backups of databases. To get the whole rack into it, finish the upgrade " +
-			"of the rack, and run: slipway rack bucket key")
-	}
+func (s CLI) finishBucket(ctx context.Context, c shell.Call, at api.BackupStore) error {
 	if at.Recovery == nil || at.Recovery.Key != "" {
 		return s.Print(at, shell.Nothing)
 	}
-	return s.createRecoveryKey(ctx, at, false)
+	return s.createRecoveryKey(ctx, c, at, false)
 }
 
 // createRecoveryKey makes a key, gives its public part to the rack, and prints it.
-func (s CLI) createRecoveryKey(ctx context.Context, at api.BackupStore, replace bool) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
+func (s CLI) createRecoveryKey(ctx context.Context, c shell.Call, at api.BackupStore, replace bool) error {
 	//lint:ignore SA1019 released versions read only backups with X25519 keys
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		return err
 	}
-	if err := rack.SetRecoveryKey(ctx, key.Recipient().String(), replace); err != nil {
+	if err := c.Rack.SetRecoveryKey(ctx, key.Recipient().String(), replace); err != nil {
 		return err
 	}
 	id, region := api.RecoveryKeyID(key.Recipient().String()), ""
@@ -82,17 +74,13 @@ func (s CLI) recoveryKeyCommand() *cobra.Command {
 			"even those uploaded later. If the old key has leaked, also change the bucket's\n" +
 			"access keys and delete those old copies of the state.",
 		Example: "  slipway rack bucket key > recovery.key\n  slipway rack bucket key --replace",
-		Run: func(ctx context.Context, _ []string) error {
-			rack, err := s.Connect(ctx)
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			at, err := c.Rack.BackupStore(ctx)
 			if err != nil {
 				return err
 			}
-			at, err := rack.BackupStore(ctx)
-			if err != nil {
-				return err
-			}
-			return s.createRecoveryKey(ctx, at, replace)
-		},
+			return s.createRecoveryKey(ctx, c, at, replace)
+		}),
 	})
 	c.Flags().BoolVar(&replace, "replace", false, "replace the existing key, for example because it was lost or leaked")
 	return c

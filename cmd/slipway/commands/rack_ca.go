@@ -22,17 +22,13 @@ func (s CLI) caCommand() *cobra.Command {
 		Long: "List the certificate authorities (CAs) that the rack's machines trust. During a\n" +
 			"rotation, you see both the old and the new CA, and the machines that the next\n" +
 			"stage is waiting for.",
-		Run: func(ctx context.Context, _ []string) error {
-			rack, err := s.Connect(ctx)
-			if err != nil {
-				return err
-			}
-			all, err := rack.Authorities(ctx)
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			all, err := c.Rack.Authorities(ctx)
 			if err != nil {
 				return err
 			}
 			return s.Print(all, func() error { return s.showAuthorities(all) })
-		},
+		}),
 	})
 	c.AddCommand(s.rotateCommand())
 	return c
@@ -51,37 +47,33 @@ func (s CLI) rotateCommand() *cobra.Command {
 			"without them and lists them, and they have to rejoin the rack.\n\n" +
 			"The old join tokens stop working. Create new ones with\n" +
 			"`slipway rack join-token`.",
-		Run: func(ctx context.Context, _ []string) error { return s.rotate(ctx, wait, force) },
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error { return s.rotate(ctx, c, wait, force) }),
 	})
 	c.Flags().BoolVar(&wait, "wait", false, "wait until the old CA is removed")
 	c.Flags().BoolVar(&force, "force", false, "continue without the machines that the rotation is waiting for")
 	return c
 }
 
-func (s CLI) rotate(ctx context.Context, wait, force bool) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	all, err := rack.Authorities(ctx)
+func (s CLI) rotate(ctx context.Context, c shell.Call, wait, force bool) error {
+	all, err := c.Rack.Authorities(ctx)
 	if err != nil {
 		return err
 	}
 	what, leave := "Adding a new rack CA", []string(nil)
 	if force {
-		if leave, err = s.machinesToSkip(ctx, rack); err != nil {
+		if leave, err = s.machinesToSkip(ctx, c.Rack); err != nil {
 			return err
 		}
 		what = "Continuing without " + strings.Join(leave, ", ")
 	}
 	if begun := len(all) > 1; !begun || !wait || force { // otherwise, wait for what an earlier command has begun
 		err = s.Step(what, func() (string, error) {
-			all, err = rack.RotateAuthority(ctx, leave...)
+			all, err = c.Rack.RotateAuthority(ctx, leave...)
 			return "", err
 		})
 	}
 	if err == nil && wait {
-		all, err = s.awaitRotation(ctx, rack)
+		all, err = s.awaitRotation(ctx, c.Rack)
 	}
 	if err != nil {
 		return err

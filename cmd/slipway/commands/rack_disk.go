@@ -28,18 +28,17 @@ func (s CLI) rackDiskCommand() *cobra.Command {
 			"move has replaced. This works even when a disk is completely full.\n\n" +
 			"If a server's disk is still nearly full, the command then lists the old backups\n" +
 			"and asks again. With --yes, it deletes backups only if you add --old-backups.",
-		Run: func(ctx context.Context, _ []string) error {
+		Check: func(context.Context, []string) error {
 			if keepDeleted && !free {
 				return shell.Usage("--keep-deleted needs --free")
 			}
 			if oldBackups && !free {
 				return shell.Usage("--old-backups needs --free")
 			}
-			rack, err := s.Connect(ctx)
-			if err != nil {
-				return err
-			}
-			report, err := rack.Disks(ctx, false)
+			return nil
+		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			report, err := c.Rack.Disks(ctx, false)
 			if err != nil {
 				return err
 			}
@@ -49,8 +48,8 @@ func (s CLI) rackDiskCommand() *cobra.Command {
 			if keepDeleted {
 				report.Deleted = nil
 			}
-			return s.freeDisks(ctx, rack, report, oldBackups, yes)
-		},
+			return s.freeDisks(ctx, c.Rack, report, oldBackups, yes)
+		}),
 	})
 	c.Flags().BoolVar(&free, "free", false, "free space now, after showing what will be deleted")
 	c.Flags().BoolVar(&keepDeleted, "keep-deleted", false, "with --free, keep deleted apps and replaced data")

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"slipway/api/client"
 	"slipway/cmd/slipway/shell"
 )
 
@@ -21,23 +22,27 @@ func (s CLI) rackDomainCommand() *cobra.Command {
 			"is ignored.",
 		Example: "  slipway rack domain apps.example.org\n  slipway rack domain --forget apps.example.com",
 		Loss: func(_ context.Context, args []string) (string, error) {
-			if !forget || len(args) == 0 {
+			if !forget {
 				return "", nil
 			}
 			return "The names below " + args[0] + " stop answering.", nil
 		},
-		Run: func(ctx context.Context, args []string) error { return s.rackDomain(ctx, shell.First(args), forget) },
+		Check: func(_ context.Context, args []string) error {
+			if forget && shell.First(args) == "" {
+				return shell.Usage("name the former domain to forget; see: slipway rack domain")
+			}
+			return nil
+		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return s.rackDomain(ctx, c.Rack, shell.First(c.Args), forget)
+		}),
 	})
 	c.Flags().BoolVar(&forget, "forget", false, "stop redirecting from DOMAIN, a domain that the rack used before")
 	return c
 }
 
-func (s CLI) rackDomain(ctx context.Context, domain string, forget bool) error {
-	rack, err := s.Connect(ctx)
+func (s CLI) rackDomain(ctx context.Context, rack *client.Client, domain string, forget bool) (err error) {
 	switch {
-	case err != nil:
-	case forget && domain == "":
-		err = shell.Usage("name the former domain to forget; see: slipway rack domain")
 	case forget:
 		err = s.Step("Forgetting "+shell.OneLine(domain), func() (string, error) { return "", rack.ForgetDomain(ctx, domain) })
 	case domain != "":

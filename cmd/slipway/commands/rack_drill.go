@@ -35,27 +35,23 @@ func (s CLI) drillCommand() *cobra.Command {
 			"data. You are prompted for the bucket's secret key and the recovery key.\n" +
 			"Without a terminal, pass them as two lines on standard input, in that order.",
 		Example: "  slipway rack drill\n  slipway rack drill --secret-key-file secret --recovery-key-file recovery.key",
-		Run: func(ctx context.Context, _ []string) error {
+		Run: s.OnRack(func(ctx context.Context, call shell.Call) error {
 			args := []string{"--json=" + c.Flag("json").Value.String()}
 			passed.VisitAll(func(f *pflag.Flag) {
 				if f.Changed {
 					args = append(args, "--"+f.Name+"="+f.Value.String())
 				}
 			})
-			return s.drill(ctx, args)
-		},
+			return s.drill(ctx, call, args)
+		}),
 	})
 	c.Flags().AddFlagSet(passed)
 	return c
 }
 
 // drill runs "slipwayd drill" for the bucket of the rack.
-func (s CLI) drill(ctx context.Context, args []string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	at, err := rack.BackupStore(ctx)
+func (s CLI) drill(ctx context.Context, c shell.Call, args []string) error {
+	at, err := c.Rack.BackupStore(ctx)
 	if err != nil {
 		return err
 	}

@@ -28,12 +28,8 @@ func (s CLI) encryptCommand() *cobra.Command {
 		Long: "Show, for each pair of nodes, whether the traffic between their processes is\n" +
 			"encrypted. If the actual state differs from the setting that you chose, the\n" +
 			"command explains why and exits with code 3.",
-		Run: func(ctx context.Context, _ []string) error {
-			rack, err := s.Connect(ctx)
-			if err != nil {
-				return err
-			}
-			e, err := rack.Encryption(ctx)
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			e, err := c.Rack.Encryption(ctx)
 			if err != nil {
 				return err
 			}
@@ -41,7 +37,7 @@ func (s CLI) encryptCommand() *cobra.Command {
 				return err
 			}
 			return unswitched(e)
-		},
+		}),
 	})
 	var limit time.Duration
 	var force bool
@@ -51,14 +47,14 @@ func (s CLI) encryptCommand() *cobra.Command {
 			"port 7425 must be open between the nodes. Existing connections are not\n" +
 			"interrupted. Once every pair of nodes has switched, unencrypted packets are\n" +
 			"refused.",
-		Run: func(ctx context.Context, _ []string) error { return s.encrypt(ctx, true, true, limit) },
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error { return s.encrypt(ctx, c, true, true, limit) }),
 	})
 	off := s.NewCommand(shell.Command{
 		Use: "off", Short: "Stop encrypting traffic between nodes", Example: "  slipway rack encrypt off",
 		Long: "Stop encrypting the traffic between processes on different nodes. UDP port 4789\n" +
 			"must be open between the nodes. Existing connections are not interrupted. Nodes\n" +
 			"behind NAT do not work without encryption.",
-		Run: func(ctx context.Context, _ []string) error { return s.encrypt(ctx, false, force, limit) },
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error { return s.encrypt(ctx, c, false, force, limit) }),
 	})
 	off.Flags().BoolVar(&force, "force", false, "turn encryption off even if some nodes are behind NAT")
 	for _, word := range []*cobra.Command{on, off} {
@@ -69,17 +65,13 @@ func (s CLI) encryptCommand() *cobra.Command {
 	return c
 }
 
-func (s CLI) encrypt(ctx context.Context, on, force bool, limit time.Duration) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
+func (s CLI) encrypt(ctx context.Context, c shell.Call, on, force bool, limit time.Duration) error {
 	if !force {
-		if err := refuseToCutOff(ctx, rack); err != nil {
+		if err := refuseToCutOff(ctx, c.Rack); err != nil {
 			return err
 		}
 	}
-	e, err := s.switchEncryption(ctx, rack, on, limit)
+	e, err := s.switchEncryption(ctx, c.Rack, on, limit)
 	if err != nil {
 		return err
 	}

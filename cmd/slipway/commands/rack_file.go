@@ -25,17 +25,13 @@ func (s CLI) rackExportCommand() *cobra.Command {
 			"contains the pools, queues, teams, logins, git hosts, shared variables and\n" +
 			"alert channels, and each app's team, gates and repository.\n\n" +
 			"Secrets appear only as references, so you can commit the file.",
-		Run: func(ctx context.Context, _ []string) error {
-			rack, err := s.Connect(ctx)
-			if err != nil {
-				return err
-			}
-			f, err := rack.ExportRack(ctx)
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			f, err := c.Rack.ExportRack(ctx)
 			if err != nil {
 				return err
 			}
 			return s.Print(f, func() error { return settings.Write(s.Out, f) })
-		},
+		}),
 	})
 }
 
@@ -54,6 +50,8 @@ type appliedPlan struct {
 
 func (s CLI) rackApplyCommand() *cobra.Command {
 	var how applyFlags
+	var f *settings.File
+	var unset []string
 	c := s.NewCommand(shell.Command{
 		Use: "apply FILE", Short: "Apply a settings file to the rack", Args: shell.Between(1, 1),
 		Long: "Apply a settings file in the format of `slipway rack export`. The command shows\n" +
@@ -66,7 +64,11 @@ func (s CLI) rackApplyCommand() *cobra.Command {
 			"To check for drift, including settings that were added by hand, use --dry-run\n" +
 			"with --prune.",
 		Example: "  slipway rack apply rack.yml --dry-run\n  slipway rack apply rack.yml --prune",
-		Run:     func(ctx context.Context, args []string) error { return s.applyRack(ctx, args[0], how) },
+		Check: func(ctx context.Context, args []string) (err error) {
+			f, unset, err = s.readRackChange(ctx, args[0], &how)
+			return err
+		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error { return s.applyRack(ctx, c, f, unset, how) }),
 	})
 	c.Flags().BoolVar(&how.DryRun, "dry-run", false, "only show the differences; exit with code 3 if there are any")
 	c.Flags().BoolVar(&how.Prune, "prune", false,
@@ -93,28 +95,30 @@ func (s CLI) readRackFile(ctx context.Context, name string) (*settings.File, err
 	return settings.Read(name, text)
 }
 
-func (s CLI) applyRack(ctx context.Context, name string, how applyFlags) error {
+// readRackChange reads a rack file, and puts the values of its secrets into how. It also returns the secrets that
+// have no value.
+func (s CLI) readRackChange(ctx context.Context, name string, how *applyFlags) (*settings.File, []string, error) {
 	f, err := s.readRackFile(ctx, name)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	if how.Secrets, err = f.Secrets(filepath.Dir(name), s.Env, shell.ReadText); err != nil {
-		return err
+		return nil, nil, err
 	}
 	unset := slices.DeleteFunc(slices.Sorted(maps.Keys(how.Secrets)),
 		func(ref string) bool { return how.Secrets[ref] != "" })
 	if how.requireSecrets && len(unset) > 0 {
-		return api.Errorf(api.CodeInvalid, "%s: these secrets are not set: %s; nothing was changed", name,
+		return nil, nil, api.Errorf(api.CodeInvalid, "%s: these secrets are not set: %s; nothing was changed", name,
 			strings.Join(unset, ", "))
 	}
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
+	return f, unset, nil
+}
+
+func (s CLI) applyRack(ctx context.Context, c shell.Call, f *settings.File, unset []string, how applyFlags) error {
 	asks := !how.yes && !how.DryRun && s.Attended()
 	first := how.Apply
 	first.DryRun = how.DryRun || asks
-	plan, err := rack.ApplyRack(ctx, f.File, first)
+	plan, err := c.Rack.ApplyRack(ctx, f.File, first)
 	if err != nil {
 		return f.Locate(err)
 	}
@@ -124,7 +128,7 @@ func (s CLI) applyRack(ctx context.Context, name string, how applyFlags) error {
 		if err := s.Confirm(ctx, "Make these changes?"); err != nil {
 			return err
 		}
-		if plan, err = rack.ApplyRack(ctx, f.File, how.Apply); err != nil {
+		if plan, err = c.Rack.ApplyRack(ctx, f.File, how.Apply); err != nil {
 			return f.Locate(err)
 		}
 	}

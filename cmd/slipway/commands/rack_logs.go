@@ -25,16 +25,19 @@ func (s CLI) rackLogsCommand() *cobra.Command {
 			"With --json, the output contains only events or, if you add --lines, only log\n" +
 			"lines.",
 		Example: "  slipway rack logs\n  slipway rack logs --since 30m --no-follow\n  slipway rack logs --lines --filter level=ERROR",
-		Run: func(ctx context.Context, _ []string) error {
+		Check: func(context.Context, []string) error {
 			switch {
 			case noFollow && c.Flags().Changed("follow"):
 				return shell.Usage("use either --follow or --no-follow")
 			case since <= 0:
 				return shell.Usage("--since takes a time such as 1h, got %s", since)
 			}
-			return s.rackLogs(ctx, client.EventQuery{Since: s.Now().Add(-since), Past: noFollow || !follow},
-				filter, only)
+			return nil
 		},
+		Run: s.OnRack(func(ctx context.Context, call shell.Call) error {
+			return s.rackLogs(ctx, call, client.EventQuery{Since: s.Now().Add(-since), Past: noFollow || !follow},
+				filter, only)
+		}),
 	})
 	c.Flags().StringVar(&filter, "filter", "", "show only lines that contain this text")
 	c.Flags().BoolVar(&only, "lines", false, "show only the logs of servers, agents and routers, without events")
@@ -46,17 +49,13 @@ func (s CLI) rackLogsCommand() *cobra.Command {
 
 // rackLogs prints what the servers, agents and routers log, and the events between these lines. With only, there are no
 // events. As JSON, there are either lines or events, so that all objects are alike.
-func (s CLI) rackLogs(ctx context.Context, events client.EventQuery, filter string, only bool) error {
+func (s CLI) rackLogs(ctx context.Context, c shell.Call, events client.EventQuery, filter string, only bool) error {
 	if s.JSON && !only {
-		return s.events(ctx, events, filter)
-	}
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
+		return s.events(ctx, c, events, filter)
 	}
 	q := api.LogQuery{Since: events.Since, Filter: filter, Follow: !events.Past, Previous: true}
 	if only {
-		return rack.Logs(ctx, q, func(lines []api.LogLine) error { return s.printLines(lines, false) })
+		return c.Rack.Logs(ctx, q, func(lines []api.LogLine) error { return s.printLines(lines, false) })
 	}
 	var mu sync.Mutex // printing
 	var past []api.Event
@@ -77,12 +76,12 @@ func (s CLI) rackLogs(ctx context.Context, events client.EventQuery, filter stri
 		return nil
 	}
 	if events.Past {
-		err := rack.Events(ctx, events, func(e api.Event) error {
+		err := c.Rack.Events(ctx, events, func(e api.Event) error {
 			past = append(past, e)
 			return nil
 		})
 		if err == nil {
-			err = eventsOnly(rack.Logs(ctx, q, show))
+			err = eventsOnly(c.Rack.Logs(ctx, q, show))
 		}
 		for i := 0; i < len(past) && err == nil; i++ {
 			err = s.printEvent(&past[i], filter)
@@ -90,9 +89,9 @@ func (s CLI) rackLogs(ctx context.Context, events client.EventQuery, filter stri
 		return err
 	}
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return eventsOnly(rack.Logs(ctx, q, show)) })
+	group.Go(func() error { return eventsOnly(c.Rack.Logs(ctx, q, show)) })
 	group.Go(func() error {
-		return rack.Events(ctx, events, func(e api.Event) error {
+		return c.Rack.Events(ctx, events, func(e api.Event) error {
 			mu.Lock()
 			defer mu.Unlock()
 			return s.printEvent(&e, filter)

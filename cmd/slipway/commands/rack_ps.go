@@ -15,9 +15,9 @@ func (s CLI) rackPsCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
 		Use: "ps", Short: "List the processes of all apps",
 		Long:    "List the processes of all apps. This is the same as `slipway ps --rack-wide`.",
-		Example: "  slipway rack ps", Run: func(ctx context.Context, _ []string) error {
-			return s.listProcesses(ctx, f, true)
-		},
+		Example: "  slipway rack ps", Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return s.listProcesses(ctx, c, f, true)
+		}),
 	})
 	c.Flags().BoolVar(&f.All, "all", false, "include processes that have exited")
 	return c

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -20,7 +19,7 @@ import (
 
 // sharedResourcesCommand returns the command `slipway rack resources`.
 func (s CLI) sharedResourcesCommand() *cobra.Command {
-	list := func(ctx context.Context, _ []string) error { return s.listShared(ctx) }
+	list := s.OnRack(s.listShared)
 	c := s.NewCommand(shell.Command{
 		Use: "resources", Short: "Manage databases and caches that apps share", Run: list,
 		Long: "List the resources that several apps can share, and the apps that use them.\n\n" +
@@ -79,25 +78,17 @@ func (s CLI) sharedResourcesCommand() *cobra.Command {
 func (s CLI) withShared(
 	run func(context.Context, *client.Client, api.ResourceInfo) error,
 ) func(context.Context, []string) error {
-	return func(ctx context.Context, args []string) error {
-		rack, err := s.Connect(ctx)
+	return s.OnRack(func(ctx context.Context, c shell.Call) error {
+		r, err := c.Rack.SharedResource(ctx, api.AppName(c.Args[0]))
 		if err != nil {
 			return err
 		}
-		r, err := rack.SharedResource(ctx, api.AppName(args[0]))
-		if err != nil {
-			return err
-		}
-		return run(ctx, rack, r)
-	}
+		return run(ctx, c.Rack, r)
+	})
 }
 
-func (s CLI) listShared(ctx context.Context) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	resources, err := rack.SharedResources(ctx)
+func (s CLI) listShared(ctx context.Context, c shell.Call) error {
+	resources, err := c.Rack.SharedResources(ctx)
 	if err != nil {
 		return err
 	}
@@ -131,42 +122,43 @@ func options(args []string) (map[string]string, error) {
 
 func (s CLI) createSharedCommand() *cobra.Command {
 	name, wait := "", true
+	var app api.AppName
+	var text string
 	c := s.NewCommand(shell.Command{
 		Use: "create TYPE [OPTION=VALUE...]", Short: "Create a resource that apps can share", Args: shell.Between(1, -1),
 		Long: "Create a resource that several apps can share, and wait until it is running.\n" +
 			"This also creates an app with the same name. To see the available types, run\n" +
 			"`slipway rack resources types`.",
 		Example: "  slipway rack resources create postgres --name main storage=20\n  slipway rack resources create redis",
-		Run: func(ctx context.Context, args []string) error {
+		Check: func(_ context.Context, args []string) (err error) {
 			given, err := options(args[1:])
 			if err != nil {
 				return err
 			}
-			app := api.AppName(cmp.Or(name, args[0]))
-			text, err := manifest.Alone(api.ResourceName(app), args[0], given)
+			app = api.AppName(cmp.Or(name, args[0]))
+			text, err = manifest.Alone(api.ResourceName(app), args[0], given)
 			if err != nil {
 				return shell.Usage("%w", err)
 			}
-			rack, err := s.Connect(ctx)
-			if err != nil {
-				return err
-			}
+			return nil
+		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
 			var b api.BuildInfo
-			err = s.Step("Creating "+string(app), func() (string, error) {
-				b, err = rack.CreateShared(ctx, app, text)
+			err := s.Step("Creating "+string(app), func() (_ string, err error) {
+				b, err = c.Rack.CreateShared(ctx, app, text)
 				return "", err
 			})
 			if err != nil || !wait {
 				return err
 			}
-			if err := s.awaitShared(ctx, rack, app, b); err != nil {
+			if err := s.awaitShared(ctx, c.Rack, app, b); err != nil {
 				if ctx.Err() != nil || shell.IsAbandoned(err) {
 					return err
 				}
 				return fmt.Errorf("%w; to start again, first run: slipway rack resources remove %s", err, app)
 			}
 			return s.describeShared(ctx, []string{string(app)})
-		},
+		}),
 	})
 	c.Flags().StringVarP(&name, "name", "n", "", "name of the resource (default: its type)")
 	c.Flags().BoolVarP(&wait, "wait", "w", true, "wait until the resource is running")
@@ -256,18 +248,14 @@ func (s CLI) linkSharedCommand() *cobra.Command {
 			"or the resource's name under `resources`. In the second case, the rack does not\n" +
 			"start a separate resource for the app.",
 		Example: "  slipway rack resources link main -a shop --promote\n  slipway rack resources link main -a shop --as database",
-		Run: func(ctx context.Context, args []string) error {
-			rack, app, err := s.Open(ctx)
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			change, err := c.Rack.Link(ctx, api.AppName(c.Args[0]), c.App, as)
 			if err != nil {
 				return err
 			}
-			change, err := rack.Link(ctx, api.AppName(args[0]), app, as)
-			if err != nil {
-				return err
-			}
-			return s.changeEnv(ctx, "Setting "+strings.Join(slices.Collect(maps.Keys(change.Set)), ", ")+
-				" of "+string(app), change, f)
-		},
+			return s.changeEnv(ctx, c, "Setting "+strings.Join(slices.Collect(maps.Keys(change.Set)), ", ")+
+				" of "+string(c.App), change, f)
+		}),
 	})
 	f.add(c)
 	c.Flags().StringVar(&as, "as", "", "name the variable NAME_URL instead")
@@ -283,17 +271,13 @@ func (s CLI) unlinkSharedCommand() *cobra.Command {
 			"the variable is called. This creates a new release. Pass --promote to deploy it\n" +
 			"right away, or run `slipway promote` later.",
 		Example: "  slipway rack resources unlink main -a shop --promote",
-		Run: func(ctx context.Context, args []string) error {
-			rack, app, err := s.Open(ctx)
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			change, err := c.Rack.Unlink(ctx, api.AppName(c.Args[0]), c.App)
 			if err != nil {
 				return err
 			}
-			change, err := rack.Unlink(ctx, api.AppName(args[0]), app)
-			if err != nil {
-				return err
-			}
-			return s.changeEnv(ctx, "Unsetting "+strings.Join(change.Unset, ", ")+" of "+string(app), change, f)
-		},
+			return s.changeEnv(ctx, c, "Unsetting "+strings.Join(change.Unset, ", ")+" of "+string(c.App), change, f)
+		}),
 	})
 	f.add(c)
 	return c
@@ -306,17 +290,22 @@ func (s CLI) proxySharedCommand() *cobra.Command {
 		Args:    shell.Between(1, 1),
 		Long:    "Forward a local port to a shared resource, until you press Ctrl-C.",
 		Example: "  slipway rack resources proxy main --port 15432",
-		Run: func(ctx context.Context, args []string) error {
-			return s.withShared(func(ctx context.Context, _ *client.Client, r api.ResourceInfo) error {
-				if r.Service == "" {
-					return api.Errorf(api.CodeUnavailable, "resource %s is %s; see: slipway rack resources info %s",
-						r.Name, r.Status, args[0])
-				}
-				return s.proxy(ctx,
-					[]string{strconv.Itoa(cmp.Or(local, r.Port)) + ":" + string(r.Service) + "." + args[0] +
-						":" + strconv.Itoa(r.Port)})
-			})(ctx, args)
-		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			r, err := c.Rack.SharedResource(ctx, api.AppName(c.Args[0]))
+			if err != nil {
+				return err
+			}
+			if r.Service == "" {
+				return api.Errorf(api.CodeUnavailable, "resource %s is %s; see: slipway rack resources info %s",
+					r.Name, r.Status, c.Args[0])
+			}
+			ports := fmt.Sprintf("%d:%s.%s:%d", cmp.Or(local, r.Port), r.Service, c.Args[0], r.Port)
+			all, err := s.parseForwards([]string{ports}, false)
+			if err != nil {
+				return err
+			}
+			return s.proxy(ctx, c.Rack, all)
+		}),
 	})
 	c.Flags().IntVarP(&local, "port", "p", 0, "local port (default: the resource's port)")
 	return c
@@ -331,16 +320,18 @@ func (s CLI) deleteSharedCommand() *cobra.Command {
 			"app uses it. If you change your mind, you have 24 hours to restore it with\n" +
 			"`slipway apps undelete`.",
 		Example: "  slipway rack resources remove main --yes",
-		Run: func(ctx context.Context, args []string) error {
-			return s.withShared(func(ctx context.Context, _ *client.Client, r api.ResourceInfo) error {
-				if len(r.Apps) > 0 { // check before asking; the rack checks again
-					return api.Errorf(api.CodeConflict,
-						"resource %s is used by %s; unlink it first: slipway rack resources unlink %s --promote -a %s", args[0],
-						commas(r.Apps), args[0], r.Apps[0])
-				}
-				return s.deleteApp(ctx, api.AppName(args[0]), f)
-			})(ctx, args)
-		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			r, err := c.Rack.SharedResource(ctx, api.AppName(c.Args[0]))
+			if err != nil {
+				return err
+			}
+			if len(r.Apps) > 0 { // check before asking; the rack checks again
+				return api.Errorf(api.CodeConflict,
+					"resource %s is used by %s; unlink it first: slipway rack resources unlink %s --promote -a %s", c.Args[0],
+					commas(r.Apps), c.Args[0], r.Apps[0])
+			}
+			return s.deleteApp(ctx, c, api.AppName(c.Args[0]), f)
+		}),
 	})
 	c.Flags().BoolVarP(&f.wait, "wait", "w", true, "wait until the resource is deleted")
 	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation")

@@ -41,14 +41,20 @@ func (s CLI) upgradeCommand() *cobra.Command {
 			"When you are happy with the new version, run the command with --finish. Until\n" +
 			"then, you can downgrade the servers, and features that need the new version are\n" +
 			"refused. After --finish, the old version can no longer be part of the rack.",
-		Run: func(ctx context.Context, _ []string) error {
+		Check: func(context.Context, []string) error {
+			if finish && c.Flags().Changed("package") {
+				return shell.Usage("--finish cannot be undone, so it is a command of its own: first try the new version")
+			}
+			return nil
+		},
+		Run: s.OnRack(func(ctx context.Context, call shell.Call) error {
 			if c.Flags().Changed("package") {
-				if err := s.upgradeMachines(ctx, f, finish); err != nil {
+				if err := s.upgradeMachines(ctx, call, f); err != nil {
 					return err
 				}
 			}
-			return s.upgrade(ctx, finish)
-		},
+			return s.upgrade(ctx, call, finish)
+		}),
 	})
 	c.Flags().BoolVar(&finish, "finish", false, "enable the new version's features; you cannot downgrade afterwards")
 	c.Flags().StringVar(&f.Package, "package", "", "package file or release directory to install")
@@ -61,10 +67,7 @@ func (s CLI) upgradeCommand() *cobra.Command {
 	return c
 }
 
-func (s CLI) upgradeMachines(ctx context.Context, f upgradeFlags, finish bool) error {
-	if finish {
-		return shell.Usage("--finish cannot be undone, so it is a command of its own: first try the new version")
-	}
+func (s CLI) upgradeMachines(ctx context.Context, c shell.Call, f upgradeFlags) error {
 	backUp := func() error {
 		if f.noBackup {
 			return nil
@@ -73,7 +76,11 @@ func (s CLI) upgradeMachines(ctx context.Context, f upgradeFlags, finish bool) e
 		if f.passphraseFile == "" {
 			s.Say("The backup needs a passphrase. Keep it: without it, nobody can use the backup.")
 		}
-		if _, err := s.backUpRack(ctx, path, f.passphraseFile); err != nil {
+		secret, err := s.readPassphrase(ctx, f.passphraseFile)
+		if err == nil {
+			_, err = s.backUpRack(ctx, c, path, secret)
+		}
+		if err != nil {
 			return fmt.Errorf("back up the rack: %w; no machine was upgraded without a backup, see --passphrase-file and "+
 				"--no-backup", err)
 		}
@@ -92,19 +99,15 @@ func unusedPath(path string) string {
 	}
 }
 
-func (s CLI) upgrade(ctx context.Context, finish bool) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	u, err := rack.PlanUpgrade(ctx)
+func (s CLI) upgrade(ctx context.Context, c shell.Call, finish bool) error {
+	u, err := c.Rack.PlanUpgrade(ctx)
 	if err != nil {
 		return err
 	}
 	if finish {
 		err := s.Step("Finishing the upgrade", func() (string, error) {
 			before := u.Format
-			u, err = rack.FinishUpgrade(ctx)
+			u, err = c.Rack.FinishUpgrade(ctx)
 			return fmt.Sprintf("format %d, %d before", u.Format, before), err
 		})
 		if err != nil {

@@ -31,19 +31,15 @@ func (s CLI) recommendCommand() *cobra.Command {
 			"7 days. The recommendations include 15% headroom. To apply one, edit the\n" +
 			"manifest or run `slipway scale`; this command changes nothing.",
 		Example: "  slipway apps recommend\n  slipway apps recommend --rack-wide",
-		Run: func(ctx context.Context, _ []string) error {
-			rack, err := s.Connect(ctx)
-			if err != nil {
-				return err
-			}
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
 			if !everywhere {
 				app, err := s.AppIn(".")
 				if err != nil {
 					return err
 				}
-				return s.recommend(ctx, rack, []api.AppName{app})
+				return s.recommend(ctx, c.Rack, []api.AppName{app})
 			}
-			apps, err := rack.Apps(ctx)
+			apps, err := c.Rack.Apps(ctx)
 			if err != nil {
 				return err
 			}
@@ -51,8 +47,8 @@ func (s CLI) recommendCommand() *cobra.Command {
 			for _, a := range apps {
 				names = append(names, a.Name)
 			}
-			return s.recommend(ctx, rack, names)
-		},
+			return s.recommend(ctx, c.Rack, names)
+		}),
 	})
 	c.Flags().BoolVar(&everywhere, "rack-wide", false, "include the services of all apps")
 	return c

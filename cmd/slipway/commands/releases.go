@@ -15,7 +15,7 @@ import (
 
 func (s CLI) releasesCommand() *cobra.Command {
 	limit := 0
-	list := func(ctx context.Context, _ []string) error { return s.listReleases(ctx, limit) }
+	list := s.OnApp(func(ctx context.Context, c shell.Call) error { return s.listReleases(ctx, c, limit) })
 	c := s.NewCommand(shell.Command{
 		Use: "releases", Short: "List and compare releases", Run: list,
 		Long: "List the app's releases, newest first. A release is a build together with\n" +
@@ -34,7 +34,9 @@ func (s CLI) releasesCommand() *cobra.Command {
 			Long: "Print a release's manifest as it appeared in the source. The default is the\n" +
 				"newest release.",
 			Args: shell.Between(0, 1),
-			Run:  func(ctx context.Context, args []string) error { return s.releaseManifest(ctx, shell.First(args)) },
+			Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+				return s.releaseManifest(ctx, c, shell.First(c.Args))
+			}),
 		}),
 		shell.SameAs("promote", s.newPromoteCommand()),
 		s.rollbackReleaseCommand(),
@@ -44,12 +46,8 @@ func (s CLI) releasesCommand() *cobra.Command {
 	return c
 }
 
-func (s CLI) listReleases(ctx context.Context, limit int) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	releases, err := rack.Releases(ctx, app)
+func (s CLI) listReleases(ctx context.Context, c shell.Call, limit int) error {
+	releases, err := c.Rack.Releases(ctx, c.App)
 	if err != nil {
 		return err
 	}
@@ -72,7 +70,9 @@ func (s CLI) releaseInfoCommand() *cobra.Command {
 		Example: "  slipway releases info v3\n  slipway releases info --reveal",
 		Long: "Show a release's details. RELEASE is an ID or a version such as v3, and\n" +
 			"defaults to the newest release.",
-		Run: func(ctx context.Context, args []string) error { return s.releaseInfo(ctx, shell.First(args), reveal) },
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			return s.releaseInfo(ctx, c, shell.First(c.Args), reveal)
+		}),
 	})
 	c.Flags().BoolVar(&reveal, "reveal", false, "show the values of environment variables")
 	return c
@@ -84,18 +84,14 @@ type revealed struct {
 	Values map[string]string `json:"values"`
 }
 
-func (s CLI) releaseInfo(ctx context.Context, id string, reveal bool) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	r, err := rack.Release(ctx, app, id)
+func (s CLI) releaseInfo(ctx context.Context, c shell.Call, id string, reveal bool) error {
+	r, err := c.Rack.Release(ctx, c.App, id)
 	if err != nil {
 		return err
 	}
 	doc, env := any(r), strings.Join(r.EnvNames, " ")
 	if reveal {
-		values, _, err := rack.Env(ctx, app, string(r.ID))
+		values, _, err := c.Rack.Env(ctx, c.App, string(r.ID))
 		if err != nil {
 			return err
 		}
@@ -108,12 +104,8 @@ func (s CLI) releaseInfo(ctx context.Context, id string, reveal bool) error {
 	})
 }
 
-func (s CLI) releaseManifest(ctx context.Context, id string) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	r, err := rack.Release(ctx, app, id)
+func (s CLI) releaseManifest(ctx context.Context, c shell.Call, id string) error {
+	r, err := c.Rack.Release(ctx, c.App, id)
 	if err != nil {
 		return err
 	}
@@ -129,21 +121,17 @@ func (s CLI) diffCommand() *cobra.Command {
 			"would change if you promoted the newest release. With one argument, that\n" +
 			"release is compared with the newest.",
 		Example: "  slipway releases diff\n  slipway releases diff v3 v5 --reveal", Args: shell.Between(0, 2),
-		Run: func(ctx context.Context, args []string) error {
-			rack, app, err := s.Open(ctx)
-			if err != nil {
-				return err
-			}
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
 			to := ""
-			if len(args) > 1 {
-				to = args[1]
+			if len(c.Args) > 1 {
+				to = c.Args[1]
 			}
-			d, err := rack.DiffReleases(ctx, app, shell.First(args), to, reveal)
+			d, err := c.Rack.DiffReleases(ctx, c.App, shell.First(c.Args), to, reveal)
 			if err != nil {
 				return err
 			}
 			return s.Print(d, func() error { return s.printDiff(d) })
-		},
+		}),
 	})
 	c.Flags().BoolVar(&reveal, "reveal", false, "show the values of environment variables")
 	return c

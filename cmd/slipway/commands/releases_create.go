@@ -24,13 +24,22 @@ func (s CLI) createFromCommand() *cobra.Command {
 			"variables. If you specify only the build or only the variables, the other comes\n" +
 			"from the newest release.",
 		Example: "  slipway releases create-from --build-from v3 --promote\n  slipway releases create-from --use-active-release-build --env-from v5",
-		Run: func(ctx context.Context, _ []string) error {
-			change, err := s.combine(ctx, p)
+		Check: func(context.Context, []string) error {
+			switch {
+			case p.activeBuild && p.build != "", p.activeEnv && p.env != "":
+				return shell.Usage("use the active release or name another one, not both")
+			case p == releaseSources{}:
+				return shell.Usage("name a release: --build-from RELEASE or --env-from RELEASE")
+			}
+			return nil
+		},
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			change, err := s.combine(ctx, c, p)
 			if err != nil {
 				return err
 			}
-			return s.changeEnv(ctx, "Creating release", change, f)
-		},
+			return s.changeEnv(ctx, c, "Creating release", change, f)
+		}),
 	})
 	f.add(c)
 	c.Flags().StringVar(&p.build, "build-from", "", "use this release's build")
@@ -41,25 +50,15 @@ func (s CLI) createFromCommand() *cobra.Command {
 }
 
 // combine looks up the build and the environment for a new release.
-func (s CLI) combine(ctx context.Context, p releaseSources) (change client.EnvChange, err error) {
-	switch {
-	case p.activeBuild && p.build != "", p.activeEnv && p.env != "":
-		return change, shell.Usage("use the active release or name another one, not both")
-	case p == releaseSources{}:
-		return change, shell.Usage("name a release: --build-from RELEASE or --env-from RELEASE")
-	}
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return change, err
-	}
+func (s CLI) combine(ctx context.Context, c shell.Call, p releaseSources) (change client.EnvChange, err error) {
 	if p.activeBuild || p.activeEnv {
-		info, err := rack.App(ctx, app)
+		info, err := c.Rack.App(ctx, c.App)
 		if err != nil {
 			return change, err
 		}
 		if info.Release == "" {
-			return change, api.Errorf(api.CodeConflict, "app %q has no active release; promote one: slipway promote -a %s", app,
-				app)
+			return change, api.Errorf(api.CodeConflict, "app %q has no active release; promote one: slipway promote -a %s", c.App,
+				c.App)
 		}
 		if p.activeBuild {
 			p.build = string(info.Release)
@@ -69,17 +68,17 @@ func (s CLI) combine(ctx context.Context, p releaseSources) (change client.EnvCh
 		}
 	}
 	if p.build != "" {
-		r, err := rack.Release(ctx, app, p.build)
+		r, err := c.Rack.Release(ctx, c.App, p.build)
 		if err != nil {
 			return change, err
 		}
 		change.Build = r.Build
 		if r.Build == "" {
-			return change, api.Errorf(api.CodeConflict, "release %s of app %q has no build", r.ID, app)
+			return change, api.Errorf(api.CodeConflict, "release %s of app %q has no build", r.ID, c.App)
 		}
 	}
 	if p.env != "" {
-		change.Set, _, err = rack.Env(ctx, app, p.env)
+		change.Set, _, err = c.Rack.Env(ctx, c.App, p.env)
 		change.Replace = true
 	}
 	return change, err

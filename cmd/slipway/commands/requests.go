@@ -19,6 +19,7 @@ const requestsSpan = 15 * time.Minute
 func (s CLI) requestsCommand() *cobra.Command {
 	var since, until string
 	var limit int
+	var q reports.Query
 	c := s.NewCommand(shell.Command{
 		Use: "requests [SERVICE]", Names: shell.ServiceNames, Args: shell.Between(0, 1),
 		Short: "Show requests by route, and recent failed and slow ones",
@@ -31,17 +32,20 @@ func (s CLI) requestsCommand() *cobra.Command {
 			"from the router. SHED counts the requests that the router refused because of\n" +
 			"overload.",
 		Example: "  slipway apps requests\n  slipway apps requests web --since 3h --until 2h",
-		Run: func(ctx context.Context, args []string) error {
+		Check: func(_ context.Context, args []string) (err error) {
 			if limit < 0 {
 				return shell.Usage("--limit must be 0 or more, got %d", limit)
 			}
-			q, err := requestsPeriod(since, until, s.Now())
+			q, err = requestsPeriod(since, until, s.Now())
 			if err != nil {
 				return err
 			}
 			q.Service = api.ServiceName(shell.First(args))
-			return s.showRequests(ctx, q, limit)
+			return nil
 		},
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			return s.showRequests(ctx, c, q, limit)
+		}),
 	})
 	c.Flags().StringVar(&since, "since", "",
 		"start time, such as 1h or 14:30 (default: 15 minutes before the end time)")
@@ -68,17 +72,13 @@ func requestsPeriod(since, until string, now time.Time) (q reports.Query, err er
 	return q, err
 }
 
-func (s CLI) showRequests(ctx context.Context, q reports.Query, limit int) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	q.App = app
+func (s CLI) showRequests(ctx context.Context, c shell.Call, q reports.Query, limit int) error {
+	q.App = c.App
 	r := &reports.Report{Query: q}
-	if err := r.ReadRecent(ctx, rack); err != nil { // also for an unknown app or service
+	if err := r.ReadRecent(ctx, c.Rack); err != nil { // also for an unknown app or service
 		return err
 	}
-	if err := r.ReadRoutes(ctx, rack); err != nil {
+	if err := r.ReadRoutes(ctx, c.Rack); err != nil {
 		return err
 	}
 	return s.Print(r, func() error {
@@ -88,7 +88,7 @@ func (s CLI) showRequests(ctx context.Context, q reports.Query, limit int) error
 		if err := s.printRouteStatistics(r, limit); err != nil {
 			return err
 		}
-		return s.printRecentRequests(app, shell.Newest(r.Recent, limit))
+		return s.printRecentRequests(c.App, shell.Newest(r.Recent, limit))
 	})
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -18,7 +17,7 @@ import (
 )
 
 func (s CLI) resourcesCommand() *cobra.Command {
-	list := func(ctx context.Context, _ []string) error { return s.listResources(ctx) }
+	list := s.OnApp(s.listResources)
 	c := s.NewCommand(shell.Command{
 		Use: "resources", Short: "Manage an app's databases and caches", Run: list,
 		Long: "List the app's resources, such as databases and caches, with the status and\n" +
@@ -72,12 +71,8 @@ func (s CLI) resourcesCommand() *cobra.Command {
 	return c
 }
 
-func (s CLI) listResources(ctx context.Context) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	resources, err := rack.Resources(ctx, app)
+func (s CLI) listResources(ctx context.Context, c shell.Call) error {
+	resources, err := c.Rack.Resources(ctx, c.App)
 	if err != nil {
 		return err
 	}
@@ -111,17 +106,13 @@ func nodeOf(r *api.ResourceInfo) string {
 func (s CLI) withResource(
 	run func(context.Context, *client.Client, api.AppName, api.ResourceInfo) error,
 ) func(context.Context, []string) error {
-	return func(ctx context.Context, args []string) error {
-		rack, app, err := s.Open(ctx)
+	return s.OnApp(func(ctx context.Context, c shell.Call) error {
+		r, err := c.Rack.Resource(ctx, c.App, api.ResourceName(c.Args[0]))
 		if err != nil {
 			return err
 		}
-		r, err := rack.Resource(ctx, app, api.ResourceName(args[0]))
-		if err != nil {
-			return err
-		}
-		return run(ctx, rack, app, r)
-	}
+		return run(ctx, c.Rack, c.App, r)
+	})
 }
 
 func (s CLI) describeResource(
@@ -229,7 +220,7 @@ func (s CLI) proxyResourceCommand() *cobra.Command {
 			"own machine. Run `slipway resources url` to get the user name and password.\n" +
 			"Press Ctrl-C to stop.",
 		Example: "  slipway resources proxy database\n  slipway resources proxy database --port 15432",
-		Run: s.withResource(func(ctx context.Context, _ *client.Client, app api.AppName, r api.ResourceInfo) error {
+		Run: s.withResource(func(ctx context.Context, rack *client.Client, app api.AppName, r api.ResourceInfo) error {
 			service := cmp.Or(r.Service, r.Client)
 			if service == "" {
 				return api.Errorf(api.CodeInvalid,
@@ -239,8 +230,11 @@ func (s CLI) proxyResourceCommand() *cobra.Command {
 			if listen == 0 {
 				listen = r.Port
 			}
-			return s.proxy(ctx,
-				[]string{strconv.Itoa(listen) + ":" + string(service) + "." + string(app) + ":" + strconv.Itoa(r.Port)})
+			all, err := s.parseForwards([]string{fmt.Sprintf("%d:%s.%s:%d", listen, service, app, r.Port)}, false)
+			if err != nil {
+				return err
+			}
+			return s.proxy(ctx, rack, all)
 		}),
 	})
 	c.Flags().IntVarP(&local, "port", "p", 0, "local port (default: the resource's port)")

@@ -114,17 +114,11 @@ func (s CLI) getBackupCommand() *cobra.Command {
 			"`slipway resources export`. If the download fails, no partial file is left\n" +
 			"behind.",
 		Example: "  slipway backups get KABCDEFGHIJ -f shop.sql",
-		Run: func(ctx context.Context, args []string) error {
-			if err := s.CheckOutput(file); err != nil {
-				return err
-			}
-			rack, app, err := s.Open(ctx)
-			if err != nil {
-				return err
-			}
-			write := func(w io.Writer) error { return rack.ReadBackup(ctx, app, api.BackupID(args[0]), w) }
-			return s.WriteOutput(file, write, map[string]any{"backup": args[0]})
-		},
+		Check:   func(context.Context, []string) error { return s.CheckOutput(file) },
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			write := func(w io.Writer) error { return c.Rack.ReadBackup(ctx, c.App, api.BackupID(c.Args[0]), w) }
+			return s.WriteOutput(file, write, map[string]any{"backup": c.Args[0]})
+		}),
 	})
 	c.Flags().StringVarP(&file, "file", "f", "", "file to write (default: standard output)")
 	return c

@@ -35,15 +35,11 @@ func (s CLI) copyResourceCommand() *cobra.Command {
 			"Writes made during the copy may be missing from the target, so run\n" +
 			"`slipway apps pause` first.",
 		Example: "  slipway resources copy database database-aws",
-		Run: func(ctx context.Context, args []string) error {
-			rack, app, err := s.Open(ctx)
-			if err != nil {
-				return err
-			}
-			done := copied{From: api.ResourceName(args[0]), To: api.ResourceName(args[1])}
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			done := copied{From: api.ResourceName(c.Args[0]), To: api.ResourceName(c.Args[1])}
 			began := s.Now()
-			if err := s.Step("Copying "+args[0]+" to "+args[1], func() (string, error) {
-				done.Bytes, err = s.copyResource(ctx, rack, app, done.From, done.To)
+			if err := s.Step("Copying "+c.Args[0]+" to "+c.Args[1], func() (_ string, err error) {
+				done.Bytes, err = s.copyResource(ctx, c.Rack, c.App, done.From, done.To)
 				done.Took = s.Now().Sub(began)
 				if done.Bytes == 0 {
 					return shell.FormatDuration(done.Took), err
@@ -52,13 +48,13 @@ func (s CLI) copyResourceCommand() *cobra.Command {
 			}); err != nil {
 				return err
 			}
-			s.noteOthers(ctx, rack, app, done.From)
+			s.noteOthers(ctx, c.Rack, c.App, done.From)
 			return s.Print(done, func() error {
 				from := manifest.Resource{Name: done.From}
 				return s.Println(fmt.Sprintf("To use %s, write \"%s:%s\" under resources of your services, and deploy.", done.To,
 					done.To, from.Variable()))
 			})
-		},
+		}),
 	})
 }
 

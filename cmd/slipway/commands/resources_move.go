@@ -32,15 +32,21 @@ func (s CLI) moveResourceCommand() *cobra.Command {
 			"switch back to the old data.",
 		Example: "  slipway resources move database --node n2\n  slipway resources move database --to aws\n" +
 			"  slipway resources move database --to rack --yes",
-		Run: func(ctx context.Context, args []string) error {
+		Check: func(context.Context, []string) error {
 			if node != "" && to == "" {
-				return s.moveVolume(ctx, args[0], node, yes)
+				return nil
 			}
 			if node != "" || to != managed.ToAWS && to != managed.ToRack {
 				return shell.Usage("say where to: --node NODE, --to %s or --to %s", managed.ToAWS, managed.ToRack)
 			}
-			return s.moveResource(ctx, api.ResourceName(args[0]), to, yes)
+			return nil
 		},
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			if node != "" {
+				return s.moveVolume(ctx, c, node, yes)
+			}
+			return s.moveResource(ctx, c, api.ResourceName(c.Args[0]), to, yes)
+		}),
 	})
 	c.Flags().StringVar(&node, "node", "", "node to move the database to")
 	c.Flags().StringVar(&to, "to", "", "where to move the database: aws or rack")
@@ -48,36 +54,32 @@ func (s CLI) moveResourceCommand() *cobra.Command {
 	return c
 }
 
-func (s CLI) moveResource(ctx context.Context, name api.ResourceName, to string, yes bool) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	plan, err := rack.PlanMove(ctx, app, name, to)
+func (s CLI) moveResource(ctx context.Context, c shell.Call, name api.ResourceName, to string, yes bool) error {
+	plan, err := c.Rack.PlanMove(ctx, c.App, name, to)
 	switch {
 	case err != nil:
 		return err
 	case plan.Done:
 		return api.Errorf(api.CodeConflict, "resource %s has moved already; write \"type: %s\" in the manifest", name, plan.Type)
 	}
-	s.Say("%s of %s becomes a %s:", name, app, plan.Becomes)
+	s.Say("%s of %s becomes a %s:", name, c.App, plan.Becomes)
 	s.Say("  1. A new database is created; the app runs. Takes %s.", cmp.Or(plan.Takes, "no time, there is one already"))
 	s.Say("  2. All services and timers of the app stop, and requests wait, for as long as a dump and its import take.")
 	s.Say("  3. The app starts with the new database. The old one is kept as %s, until you delete it.", plan.Kept)
 	s.Say("Only the database of the app moves, without roles and grants.")
-	s.noteOthers(ctx, rack, app, name)
+	s.noteOthers(ctx, c.Rack, c.App, name)
 	if !yes {
 		if err := s.Confirm(ctx, "Move it now?"); err != nil {
 			return err
 		}
 	}
-	done, err := s.followMove(ctx, rack, app, &plan, to)
+	done, err := s.followMove(ctx, c.Rack, c.App, &plan, to)
 	if err != nil {
 		return err
 	}
 	return s.Print(done, func() error {
 		return s.Println(fmt.Sprintf("The app was stopped for %s. Now write \"type: %s\" for %s in your manifest.\n"+
 			"To delete the old database: slipway resources remove %s -a %s", shell.FormatDuration(done.Stopped), done.Type, name,
-			done.Kept, app))
+			done.Kept, c.App))
 	})
 }

@@ -27,9 +27,9 @@ func (s CLI) newRestartCommand(v shell.Command) *cobra.Command {
 		"exits when the new processes are ready and the old ones have stopped.\n\n" +
 		"A service that can run only one copy at a time, such as a service with a\n" +
 		"volume, stops before its replacement starts."
-	v.Run = func(ctx context.Context, args []string) error {
-		return s.restart(ctx, api.ServiceName(shell.First(args)), wait, yes)
-	}
+	v.Run = s.OnApp(func(ctx context.Context, c shell.Call) error {
+		return s.restart(ctx, c, api.ServiceName(shell.First(c.Args)), wait, yes)
+	})
 	c := s.NewCommand(v)
 	c.Flags().BoolVarP(&wait, "wait", "w", true, "wait until every process is replaced")
 	c.Flags().BoolVarP(&yes, "yes", "y", false,
@@ -37,28 +37,25 @@ func (s CLI) newRestartCommand(v shell.Command) *cobra.Command {
 	return c
 }
 
-func (s CLI) restart(ctx context.Context, service api.ServiceName, wait, yes bool) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	if s.saySwitchLosses(ctx, rack, api.ServiceKey{App: app, Service: service}) && !yes && shell.Terminal(s.In) != nil {
+func (s CLI) restart(ctx context.Context, c shell.Call, service api.ServiceName, wait, yes bool) error {
+	loses := s.saySwitchLosses(ctx, c.Rack, api.ServiceKey{App: c.App, Service: service})
+	if loses && !yes && shell.Terminal(s.In) != nil {
 		if err := s.Confirm(ctx, fmt.Sprintf("Restart %s?", service)); err != nil {
 			return err
 		}
 	}
-	err = s.Step("Restarting "+cmp.Or(string(service), string(app)), func() (string, error) {
-		old, err := s.copiesOf(ctx, rack, app, service)
+	err := s.Step("Restarting "+cmp.Or(string(service), string(c.App)), func() (string, error) {
+		old, err := s.copiesOf(ctx, c.Rack, c.App, service)
 		if err != nil {
 			return "", err
 		}
-		if err := rack.Restart(ctx, app, service); err != nil || !wait {
+		if err := c.Rack.Restart(ctx, c.App, service); err != nil || !wait {
 			return "", err
 		}
-		return "", s.awaitConverged(ctx, rack, app, service, old)
+		return "", s.awaitConverged(ctx, c.Rack, c.App, service, old)
 	})
 	if err != nil {
 		return err
 	}
-	return s.Print(map[string]any{"app": app, "service": service, "restarted": true}, shell.Nothing)
+	return s.Print(map[string]any{"app": c.App, "service": service, "restarted": true}, shell.Nothing)
 }

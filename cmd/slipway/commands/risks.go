@@ -21,27 +21,23 @@ func (s CLI) risksCommand() *cobra.Command {
 			"much data would be lost. Pass a node or zone to see its details. The command\n" +
 			"changes nothing.",
 		Example: "  slipway rack risks\n  slipway rack risks node2",
-		Run: func(ctx context.Context, args []string) error {
-			rack, err := s.Connect(ctx)
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			all, err := c.Rack.Risks(ctx)
 			if err != nil {
 				return err
 			}
-			all, err := rack.Risks(ctx)
-			if err != nil {
-				return err
-			}
-			if len(args) == 0 {
+			if len(c.Args) == 0 {
 				return s.Print(all, func() error { return s.printRisks(all) })
 			}
 			var known []string
 			for _, r := range all {
 				known = append(known, r.Name)
 			}
-			if all = slices.DeleteFunc(all, func(r api.Risk) bool { return r.Name != args[0] }); len(all) == 0 {
-				return api.NotFoundSee("ready node, zone or server", args[0], known, "slipway rack risks")
+			if all = slices.DeleteFunc(all, func(r api.Risk) bool { return r.Name != c.Args[0] }); len(all) == 0 {
+				return api.NotFoundSee("ready node, zone or server", c.Args[0], known, "slipway rack risks")
 			}
 			return s.Print(all, func() error { return s.printRiskDetails(all) })
-		},
+		}),
 	})
 }
 

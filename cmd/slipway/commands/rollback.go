@@ -27,10 +27,10 @@ func (s CLI) rollbackCommand() *cobra.Command {
 			"restored values. To roll back the code but keep your current variables, for\n" +
 			"example because you have since rotated an API key, pass --code-only.",
 		Example: "  slipway rollback\n  slipway rollback v3 --code-only", Args: shell.Between(0, 1),
-		Run: func(ctx context.Context, args []string) error {
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
 			s.Quiet = p.id
-			return s.rollback(ctx, shell.First(args), codeOnly, p)
-		},
+			return s.rollback(ctx, c, shell.First(c.Args), codeOnly, p)
+		}),
 	})
 	c.Flags().BoolVarP(&p.Wait, "wait", "w", true, "wait for the deployment to finish")
 	c.Flags().BoolVar(&codeOnly, "code-only", false, codeOnlyUsage)
@@ -55,25 +55,21 @@ func (s CLI) rollbackReleaseCommand() *cobra.Command {
 	return shell.SameAs("rollback", c)
 }
 
-func (s CLI) rollback(ctx context.Context, release string, codeOnly bool, p PromoteFlags) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
+func (s CLI) rollback(ctx context.Context, c shell.Call, release string, codeOnly bool, p PromoteFlags) (err error) {
 	if release == "" {
-		if release, err = previousRelease(ctx, rack, app); err != nil {
+		if release, err = previousRelease(ctx, c.Rack, c.App); err != nil {
 			return err
 		}
 	}
-	back := rack.Rollback
+	back := c.Rack.Rollback
 	if codeOnly {
-		back = rack.RollbackCode
+		back = c.Rack.RollbackCode
 	}
-	waiting, _ := rack.DiffReleases(ctx, app, "", "", false) // the rollback reports errors
+	waiting, _ := c.Rack.DiffReleases(ctx, c.App, "", "", false) // the rollback reports errors
 	var d api.Deployment
 	err = s.Step("Rolling back to "+release, func() (string, error) {
 		err = s.withConsent(ctx, func(ctx context.Context) (err error) {
-			d, err = back(ctx, app, release)
+			d, err = back(ctx, c.App, release)
 			return err
 		})
 		return s.forScripts(string(d.Release)), err
@@ -83,10 +79,10 @@ func (s CLI) rollback(ctx context.Context, release string, codeOnly bool, p Prom
 	}
 	if waiting.From != "" && len(waiting.Env) > 0 {
 		s.Say("Release %s has variables that were not live, and later deployments do not get them: %s",
-			s.nameRelease(ctx, rack, app, waiting.To), changedNames(waiting.Env))
+			s.nameRelease(ctx, c.Rack, c.App, waiting.To), changedNames(waiting.Env))
 	}
 	p.back = true
-	return s.afterPromotion(ctx, rack, app, d, p)
+	return s.afterPromotion(ctx, c.Rack, c.App, d, p)
 }
 
 // previousRelease asks the rack where a rollback would go, so that the command can name the release before it begins.

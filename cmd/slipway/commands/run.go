@@ -33,42 +33,41 @@ func (s CLI) runCommand() *cobra.Command {
 			"same way as a command in a manifest.",
 		Example: "  slipway run web -- bin/migrate\n  slipway run web \"bin/migrate --all\"\n  slipway run web --release v3 -- sh\n  slipway run worker --detach -- bin/reindex\n  slipway run web --detach --wait --memory 2048 -- bin/migrate",
 		Args:    shell.Between(1, -1),
-		Run: func(ctx context.Context, args []string) error {
+		Check: func(context.Context, []string) error {
 			if err := f.apply(&r); err != nil {
 				return err
 			}
 			s.Quiet = f.id
-			rack, app, err := s.Open(ctx)
-			if err != nil {
-				return err
-			}
-			r.Service, r.Timeout = api.ServiceName(args[0]), time.Duration(timeout)
-			if r.Command, err = commandLine(args[1:]); err != nil {
+			return nil
+		},
+		Run: s.OnApp(func(ctx context.Context, call shell.Call) (err error) {
+			r.Service, r.Timeout = api.ServiceName(call.Args[0]), time.Duration(timeout)
+			if r.Command, err = commandLine(call.Args[1:]); err != nil {
 				return err
 			}
 			if r.Detach {
-				return s.runDetached(ctx, rack, app, r, f.wait)
+				return s.runDetached(ctx, call.Rack, call.App, r, f.wait)
 			}
 			c := s.Console()
 			r.TTY, r.Size = c.TTY, c.Size
-			p, err := rack.Run(ctx, app, r)
+			p, err := call.Rack.Run(ctx, call.App, r)
 			if err != nil {
 				return err
 			}
-			if err := s.awaitNode(ctx, rack, app, p); err != nil {
+			if err := s.awaitNode(ctx, call.Rack, call.App, p); err != nil {
 				return err
 			}
 			err = s.AttachStreams(ctx, c, func(ctx context.Context, streams client.Streams) (int, error) {
-				return s.attach(ctx, rack, app, p.ID, streams, c.TTY)
+				return s.attach(ctx, call.Rack, call.App, p.ID, streams, c.TTY)
 			})
 			if ended := (*shell.ExitError)(nil); errors.As(err, &ended) && ended.Code == KilledCode {
-				s.printKillReason(ctx, rack, app, p.ID)
+				s.printKillReason(ctx, call.Rack, call.App, p.ID)
 			}
 			if err != nil {
 				s.printHint(p)
 			}
 			return err
-		},
+		}),
 	})
 	c.Flags().BoolVarP(&r.Detach, "detach", "d", false,
 		"run in the background, until the process exits or times out")

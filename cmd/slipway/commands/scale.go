@@ -15,11 +15,14 @@ import (
 )
 
 func (s CLI) scaleCommand() *cobra.Command {
-	var n int
+	var n, least, most int
 	var cpu api.MilliCPU
 	var memory string
 	reset, wait := false, true
-	c := s.NewCommand(shell.Command{
+	var change client.Scale
+	var service string
+	var c *cobra.Command
+	c = s.NewCommand(shell.Command{
 		Use: "scale [SERVICE[=COUNT]...]", Names: shell.ServiceNames,
 		Short: "Show or change a service's replica count, CPU and memory",
 		Long: "Change how many copies (replicas) of a service run, or how much CPU and memory\n" +
@@ -36,67 +39,62 @@ func (s CLI) scaleCommand() *cobra.Command {
 			}
 			return shell.Between(0, 1)(c, args)
 		},
+		Check: func(_ context.Context, args []string) (err error) {
+			change = client.Scale{Reset: reset}
+			if c.Flags().Changed("count") {
+				change.Count = &n
+			}
+			if c.Flags().Changed("min") {
+				change.Min = &least
+			}
+			if c.Flags().Changed("max") {
+				change.Max = &most
+			}
+			if c.Flags().Changed("cpu") {
+				change.CPU = &cpu
+			}
+			if memory != "" {
+				bytes, err := shell.ParseMemory(memory)
+				if err != nil {
+					return err
+				}
+				change.Memory = &bytes
+			}
+			if len(args) == 1 {
+				service, err = splitCount(args[0], &change)
+			}
+			return err
+		},
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			if len(c.Args) > 1 {
+				return s.scaleSeveral(ctx, c, change, wait)
+			}
+			return s.scale(ctx, c, service, change, wait)
+		}),
 	})
 	c.Flags().IntVar(&n, "count", 0, "number of copies")
-	least := c.Flags().Int("min", 0, "minimum number of copies when autoscaling")
-	most := c.Flags().Int("max", 0, "maximum number of copies when autoscaling")
+	c.Flags().IntVar(&least, "min", 0, "minimum number of copies when autoscaling")
+	c.Flags().IntVar(&most, "max", 0, "maximum number of copies when autoscaling")
 	c.Flags().Var((*shell.CPU)(&cpu), "cpu", "CPU per copy: "+shell.CPUUsage)
 	c.Flags().StringVar(&memory, "memory", "", "memory per copy, in MiB or with a unit")
 	c.Flags().BoolVar(&reset, "reset", false, "go back to the values in the manifest")
 	c.Flags().BoolVarP(&wait, "wait", "w", true, "wait until the copies are ready")
-	c.RunE = func(c *cobra.Command, args []string) error {
-		change := client.Scale{Reset: reset}
-		if c.Flags().Changed("count") {
-			change.Count = &n
-		}
-		if c.Flags().Changed("min") {
-			change.Min = least
-		}
-		if c.Flags().Changed("max") {
-			change.Max = most
-		}
-		if c.Flags().Changed("cpu") {
-			change.CPU = &cpu
-		}
-		if memory != "" {
-			bytes, err := shell.ParseMemory(memory)
-			if err != nil {
-				return err
-			}
-			change.Memory = &bytes
-		}
-		if len(args) > 1 {
-			return s.scaleSeveral(c.Context(), args, change, wait)
-		}
-		return s.scale(c.Context(), shell.First(args), change, wait)
-	}
 	return c
 }
 
-func (s CLI) scale(ctx context.Context, service string, change client.Scale, wait bool) error {
-	if name, n, ok := strings.Cut(service, "="); ok {
-		count, err := strconv.Atoi(n)
-		if err != nil || change.Count != nil {
-			return shell.Usage("scale takes SERVICE=COUNT or --count, got %q", service)
-		}
-		service, change.Count = name, &count
-	}
+func (s CLI) scale(ctx context.Context, c shell.Call, service string, change client.Scale, wait bool) error {
 	given := change != client.Scale{Reset: change.Reset}
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
 	switch {
 	case given && change.Reset:
 		return shell.Usage("--reset cannot be combined with new values")
 	case service == "" && (given || change.Reset):
 		return shell.Usage("name the service to scale")
 	case !given && !change.Reset:
-		return s.printScale(ctx, rack, app, service)
+		return s.printScale(ctx, c.Rack, c.App, service)
 	}
 	var info api.ServiceInfo
-	err = s.Step("Scaling "+service, func() (string, error) {
-		info, err = s.applyScale(ctx, rack, app, api.ServiceName(service), change, wait)
+	err := s.Step("Scaling "+service, func() (_ string, err error) {
+		info, err = s.applyScale(ctx, c.Rack, c.App, api.ServiceName(service), change, wait)
 		return "", err
 	})
 	if err != nil {
@@ -105,25 +103,35 @@ func (s CLI) scale(ctx context.Context, service string, change client.Scale, wai
 	return s.Print(info, shell.Nothing)
 }
 
-// scaleSeveral gives several services their counts. It checks all of them first.
-func (s CLI) scaleSeveral(ctx context.Context, pairs []string, change client.Scale, wait bool) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
+// splitCount reads SERVICE or SERVICE=COUNT. It returns the service, and puts the count into change.
+func splitCount(arg string, change *client.Scale) (string, error) {
+	service, n, ok := strings.Cut(arg, "=")
+	if !ok {
+		return service, nil
 	}
-	infos, counts := make([]api.ServiceInfo, len(pairs)), make([]int, len(pairs))
-	for i, pair := range pairs {
+	count, err := strconv.Atoi(n)
+	if err != nil || change.Count != nil {
+		return "", shell.Usage("scale takes SERVICE=COUNT or --count, got %q", arg)
+	}
+	change.Count = &count
+	return service, nil
+}
+
+// scaleSeveral gives several services their counts. It checks all of them first.
+func (s CLI) scaleSeveral(ctx context.Context, c shell.Call, change client.Scale, wait bool) (err error) {
+	infos, counts := make([]api.ServiceInfo, len(c.Args)), make([]int, len(c.Args))
+	for i, pair := range c.Args {
 		name, n, _ := strings.Cut(pair, "=")
 		if counts[i], err = strconv.Atoi(n); err != nil || counts[i] < 0 || change != (client.Scale{}) {
 			return shell.Usage("for several services, scale takes SERVICE=COUNT and no other values, got %q", pair)
 		}
-		if infos[i], err = s.convergedService(ctx, rack, app, api.ServiceName(name)); err != nil {
+		if infos[i], err = s.convergedService(ctx, c.Rack, c.App, api.ServiceName(name)); err != nil {
 			return err
 		}
 	}
 	for i, info := range infos {
 		err := s.Step("Scaling "+string(info.Name), func() (_ string, err error) {
-			infos[i], err = s.applyScale(ctx, rack, app, info.Name, client.Scale{Count: &counts[i]}, wait)
+			infos[i], err = s.applyScale(ctx, c.Rack, c.App, info.Name, client.Scale{Count: &counts[i]}, wait)
 			return "", err
 		})
 		if err != nil {

@@ -14,7 +14,7 @@ import (
 )
 
 func (s CLI) servicesCommand() *cobra.Command {
-	list := func(ctx context.Context, _ []string) error { return s.listServices(ctx) }
+	list := s.OnApp(s.listServices)
 	c := s.NewCommand(shell.Command{
 		Use: "services", Short: "List and restart an app's services", Example: "  slipway ps services -a hello", Run: list,
 		Long: "List the services in the app's active release, with their URLs and how many\n" +
@@ -48,12 +48,8 @@ func hosts(v api.ServiceInfo) []string {
 	return out
 }
 
-func (s CLI) listServices(ctx context.Context) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	services, err := rack.Services(ctx, app)
+func (s CLI) listServices(ctx context.Context, c shell.Call) error {
+	services, err := c.Rack.Services(ctx, c.App)
 	if err != nil {
 		return err
 	}

@@ -25,22 +25,18 @@ func (s CLI) statusCommand() *cobra.Command {
 			"The exit code is 3 if there are any troubles. A database or pooler whose image\n" +
 			"gets no more security fixes is not a trouble, but a note on standard error.",
 		Example: "  slipway status\n  slipway status -a shop --json",
-		Run:     func(ctx context.Context, _ []string) error { return s.status(ctx) },
+		Run:     s.OnRackOrApp(s.status),
 	})
 }
 
-func (s CLI) status(ctx context.Context) error {
-	rack, app, err := s.connectFor(ctx)
+func (s CLI) status(ctx context.Context, c shell.Call) error {
+	troubles, err := c.Rack.Troubles(ctx, c.App)
 	if err != nil {
 		return err
 	}
-	troubles, err := rack.Troubles(ctx, app)
-	if err != nil {
-		return err
-	}
-	defer s.noteEndsOfSupport(ctx, rack, app)
+	defer s.noteEndsOfSupport(ctx, c.Rack, c.App)
 	if len(troubles) == 0 {
-		return s.Print(troubles, func() error { return s.printWell(ctx, rack, app) })
+		return s.Print(troubles, func() error { return s.printWell(ctx, c.Rack, c.App) })
 	}
 	if err := s.Print(troubles, func() error { return s.Println(s.TroublesText(troubles)) }); err != nil {
 		return err

@@ -18,7 +18,7 @@ import (
 
 func (s CLI) teamsCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
-		Use: "teams", Short: "Manage teams and their quotas", Run: s.listTeams,
+		Use: "teams", Short: "Manage teams and their quotas", Run: s.OnRack(s.listTeams),
 		Long: "List the teams, with their quotas and how much they have reserved. A team owns\n" +
 			"apps. Those apps can call each other, and are closed to all other apps.",
 		Example: "  slipway rack teams\n  slipway rack teams create shop --cpu 4000 --memory 8GiB",
@@ -26,10 +26,10 @@ func (s CLI) teamsCommand() *cobra.Command {
 	c.AddCommand(
 		s.NewCommand(shell.Command{Use: "list", Short: "List teams",
 			Long:    "List the teams that your token has access to.",
-			Example: "  slipway rack teams list", Run: s.listTeams}),
+			Example: "  slipway rack teams list", Run: s.OnRack(s.listTeams)}),
 		s.NewCommand(shell.Command{Use: "info TEAM", Short: "Show a team's details", Args: shell.Between(1, 1),
 			Long: "Show a team's quota, and how much each of its apps reserves.", Example: "  slipway rack teams info shop",
-			Run: s.teamInfo}),
+			Run: s.OnRack(s.teamInfo)}),
 		s.putTeamCommand(shell.Command{Use: "create TEAM", Short: "Create a team",
 			Long: "Create a team. Quotas that you omit are unlimited, except for --priority,\n" +
 				"--series, --nfs and --privileged, which have restrictive defaults.",
@@ -43,7 +43,7 @@ func (s CLI) teamsCommand() *cobra.Command {
 			Loss: shell.Loses("Team %s is removed with its quota. Tokens that are for nothing else stop working for good."),
 			Long: "Remove a team that has no apps. Tokens that had access only to this team are\n" +
 				"revoked.",
-			Example: "  slipway rack teams remove shop", Run: s.removeTeam}),
+			Example: "  slipway rack teams remove shop", Run: s.OnRack(s.removeTeam)}),
 	)
 	return c
 }
@@ -51,24 +51,21 @@ func (s CLI) teamsCommand() *cobra.Command {
 func (s CLI) putTeamCommand(about shell.Command, create bool) *cobra.Command {
 	var c *cobra.Command
 	about.Args = shell.Between(1, 1)
-	about.Run = func(ctx context.Context, args []string) error {
-		info := api.TeamInfo{Team: api.Team{Name: api.TeamName(args[0])}}
-		if err := setQuota(&info.Team, c.Flags()); err != nil { // before any call
-			return err
-		}
-		rack, err := s.Connect(ctx)
-		if err != nil {
-			return err
-		}
-		verb, put := "Creating", rack.CreateTeam
+	var info api.TeamInfo
+	about.Check = func(_ context.Context, args []string) error {
+		info = api.TeamInfo{Team: api.Team{Name: api.TeamName(args[0])}}
+		return setQuota(&info.Team, c.Flags())
+	}
+	about.Run = s.OnRack(func(ctx context.Context, call shell.Call) (err error) {
+		verb, put := "Creating", call.Rack.CreateTeam
 		if !create {
-			verb, put = "Changing", rack.SetTeam
-			if info, err = rack.Team(ctx, info.Name); err != nil {
+			verb, put = "Changing", call.Rack.SetTeam
+			if info, err = call.Rack.Team(ctx, info.Name); err != nil {
 				return err
 			}
 			_ = setQuota(&info.Team, c.Flags()) // the flags were valid above
 		}
-		err = s.Step(verb+" team "+shell.OneLine(args[0]), func() (string, error) {
+		err = s.Step(verb+" team "+shell.OneLine(call.Args[0]), func() (string, error) {
 			info, err = put(ctx, info.Team)
 			return strings.Join(info.Over, "; "), err
 		})
@@ -76,7 +73,7 @@ func (s CLI) putTeamCommand(about shell.Command, create bool) *cobra.Command {
 			return err
 		}
 		return s.Print(info, shell.Nothing)
-	}
+	})
 	c = s.NewCommand(about)
 	f := c.Flags()
 	f.String("cpu", "", "total CPU that the team's apps can reserve: "+shell.CPUUsage)
@@ -180,12 +177,8 @@ func reservedCells(r api.Reserved, q api.Quota) []string {
 	return []string{ofLimit(r.CPU, q.CPU), ofLimit(r.Memory, q.Memory), ofLimit(r.Disk, q.Disk), ofLimit(r.GPUs, q.GPUs)}
 }
 
-func (s CLI) listTeams(ctx context.Context, _ []string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	teams, err := rack.Teams(ctx)
+func (s CLI) listTeams(ctx context.Context, c shell.Call) error {
+	teams, err := c.Rack.Teams(ctx)
 	if err != nil {
 		return err
 	}
@@ -199,12 +192,8 @@ func (s CLI) listTeams(ctx context.Context, _ []string) error {
 	})
 }
 
-func (s CLI) teamInfo(ctx context.Context, args []string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	t, err := rack.Team(ctx, api.TeamName(args[0]))
+func (s CLI) teamInfo(ctx context.Context, c shell.Call) error {
+	t, err := c.Rack.Team(ctx, api.TeamName(c.Args[0]))
 	if err != nil {
 		return err
 	}
@@ -230,18 +219,14 @@ func (s CLI) teamInfo(ctx context.Context, args []string) error {
 	})
 }
 
-func (s CLI) removeTeam(ctx context.Context, args []string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	err = s.Step("Removing team "+shell.OneLine(args[0]), func() (string, error) {
-		return "", rack.RemoveTeam(ctx, api.TeamName(args[0]))
+func (s CLI) removeTeam(ctx context.Context, c shell.Call) error {
+	err := s.Step("Removing team "+shell.OneLine(c.Args[0]), func() (string, error) {
+		return "", c.Rack.RemoveTeam(ctx, api.TeamName(c.Args[0]))
 	})
 	if err != nil {
 		return err
 	}
-	return s.Print(map[string]any{"team": args[0], "deleted": true}, shell.Nothing)
+	return s.Print(map[string]any{"team": c.Args[0], "deleted": true}, shell.Nothing)
 }
 
 func (s CLI) createAppCommand() *cobra.Command {

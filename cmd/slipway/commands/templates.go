@@ -19,30 +19,26 @@ func (s CLI) templatesCommand() *cobra.Command {
 			"Dokploy's and Coolify's catalogues. The first listing takes a while, because\n" +
 			"the rack has to download them.",
 		Example: "  slipway apps templates search wiki\n" +
-			"  slipway apps templates install wordpress -a blog", Run: s.listTemplates,
+			"  slipway apps templates install wordpress -a blog", Run: s.OnRack(s.listTemplates),
 	})
 	c.AddCommand(
 		s.NewCommand(shell.Command{
 			Use: "search WORD...", Short: "Search the templates", Args: shell.Between(1, -1),
 			Long:    "List the templates whose name, description or tags contain all the words.",
-			Example: "  slipway apps templates search git postgres", Run: s.listTemplates,
+			Example: "  slipway apps templates search git postgres", Run: s.OnRack(s.listTemplates),
 		}),
 		s.NewCommand(shell.Command{
 			Use: "info NAME", Short: "Show a template's files", Args: shell.Between(1, 1),
 			Long: "Show a template as it appears in its catalogue. If you do not prefix the name\n" +
 				"with CATALOGUE/, the first catalogue that has the template is used.",
-			Example: "  slipway apps templates info coolify/gitea", Run: s.showTemplate,
+			Example: "  slipway apps templates info coolify/gitea", Run: s.OnRack(s.showTemplate),
 		}),
 		s.installTemplateCommand(), s.cataloguesCommand())
 	return c
 }
 
-func (s CLI) listTemplates(ctx context.Context, words []string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	found, err := rack.Templates(ctx, strings.Join(words, " "))
+func (s CLI) listTemplates(ctx context.Context, c shell.Call) error {
+	found, err := c.Rack.Templates(ctx, strings.Join(c.Args, " "))
 	if err != nil {
 		return err
 	}
@@ -62,12 +58,8 @@ func (s CLI) listTemplates(ctx context.Context, words []string) error {
 	})
 }
 
-func (s CLI) showTemplate(ctx context.Context, args []string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	t, err := rack.Template(ctx, args[0])
+func (s CLI) showTemplate(ctx context.Context, c shell.Call) error {
+	t, err := c.Rack.Template(ctx, c.Args[0])
 	if err != nil {
 		return err
 	}
@@ -86,19 +78,15 @@ func describeTemplate(t api.Template) string {
 }
 
 func (s CLI) cataloguesCommand() *cobra.Command {
-	put := func(ctx context.Context, doing string, one api.Catalogue) error {
-		rack, err := s.Connect(ctx)
-		if err != nil {
-			return err
-		}
-		err = s.Step(doing+" "+one.Name, func() (string, error) { return "", rack.PutCatalogue(ctx, one) })
+	put := func(ctx context.Context, c shell.Call, doing string, one api.Catalogue) error {
+		err := s.Step(doing+" "+one.Name, func() (string, error) { return "", c.Rack.PutCatalogue(ctx, one) })
 		if err != nil {
 			return err
 		}
 		return s.Print(one, shell.Nothing)
 	}
 	c := s.NewCommand(shell.Command{
-		Use: "catalogues", Short: "List the template catalogues", Run: s.listCatalogues,
+		Use: "catalogues", Short: "List the template catalogues", Run: s.OnRack(s.listCatalogues),
 		Long: "List the catalogues: the git repositories that the rack reads templates from.\n" +
 			"Each catalogue is pinned to one commit.",
 		Example: "  slipway apps templates catalogues",
@@ -110,30 +98,29 @@ func (s CLI) cataloguesCommand() *cobra.Command {
 			"a templates/compose/ directory like Coolify's. COMMIT is a full commit hash.\n\n" +
 			"A new catalogue takes precedence over the existing ones.",
 		Example: "  slipway apps templates catalogues add ours https://git.example/acme/templates COMMIT",
-		Run: func(ctx context.Context, args []string) error {
+		Check: func(_ context.Context, args []string) error {
 			if args[1] == "" {
 				return shell.Usage("the URL is empty")
 			}
-			return put(ctx, "Reading", api.Catalogue{Name: args[0], URL: args[1], Commit: args[2]})
+			return nil
 		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return put(ctx, c, "Reading", api.Catalogue{Name: c.Args[0], URL: c.Args[1], Commit: c.Args[2]})
+		}),
 	}), s.NewCommand(shell.Command{
 		Use: "remove NAME", Short: "Remove a catalogue", Args: shell.Between(1, 1),
 		Loss:    shell.Loses("The rack forgets the URL and the commit of %s, and no longer offers its templates."),
 		Long:    "Remove a catalogue. Apps that were installed from it are not affected.",
 		Example: "  slipway apps templates catalogues remove coolify",
-		Run: func(ctx context.Context, args []string) error {
-			return put(ctx, "Removing", api.Catalogue{Name: args[0]})
-		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return put(ctx, c, "Removing", api.Catalogue{Name: c.Args[0]})
+		}),
 	}))
 	return c
 }
 
-func (s CLI) listCatalogues(ctx context.Context, _ []string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	all, err := rack.Catalogues(ctx)
+func (s CLI) listCatalogues(ctx context.Context, c shell.Call) error {
+	all, err := c.Rack.Catalogues(ctx)
 	if err != nil {
 		return err
 	}

@@ -42,7 +42,13 @@ func (s CLI) installTemplateCommand() *cobra.Command {
 			"file, with its secrets in .env.",
 		Example: "  slipway apps templates install wordpress -a blog --updates\n" +
 			"  slipway apps templates install gitea --save gitea",
-		Run: i.run,
+		Check: func(ctx context.Context, args []string) (err error) {
+			if len(args) > 1 {
+				i.Set, err = s.variables(ctx, args[1:], false)
+			}
+			return err
+		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error { return i.run(ctx, c.Rack, c.Args[0]) }),
 	})
 	c.Flags().BoolVar(&i.Updates, "updates", false, "test new images every night, and propose the updates that work")
 	c.Flags().StringVar(&i.dir, "save", "", "write the template into this new directory instead of deploying it")
@@ -50,15 +56,8 @@ func (s CLI) installTemplateCommand() *cobra.Command {
 	return c
 }
 
-func (i *templateInstall) run(ctx context.Context, args []string) error {
-	rack, err := i.cli.Connect(ctx)
-	if err == nil && len(args) > 1 {
-		i.Set, err = i.cli.variables(ctx, args[1:], false)
-	}
-	if err != nil {
-		return err
-	}
-	t, err := rack.Template(ctx, args[0])
+func (i *templateInstall) run(ctx context.Context, rack *client.Client, name string) error {
+	t, err := rack.Template(ctx, name)
 	if err != nil {
 		return err
 	}

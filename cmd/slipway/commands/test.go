@@ -34,26 +34,25 @@ func (s CLI) testCommand() *cobra.Command {
 		Example: "  slipway builds test\n  slipway builds test --development\n" +
 			"  slipway builds test --release v3 --timeout 10m",
 		Args: shell.Between(0, 1),
-		Run: func(ctx context.Context, args []string) (err error) {
+		Check: func(_ context.Context, _ []string) (err error) {
 			if how.env, err = namedValues("--env", variables); err != nil {
 				return err
 			}
-			dir := shell.Directory(args)
-			rack, app, err := s.OpenIn(ctx, dir)
-			if err != nil {
-				return err
-			}
+			return nil
+		},
+		Run: s.OnAppIn(func(ctx context.Context, c shell.Call) (err error) {
+			dir := shell.Directory(c.Args)
 			s.Quiet = f.id
 			if release == "" {
 				f.create = true
-				b, err := s.Build(ctx, rack, app, dir, f)
+				b, err := s.Build(ctx, c.Rack, c.App, dir, f)
 				if err != nil {
 					return err
 				}
 				release = string(b.Release)
 			}
-			return s.test(ctx, rack, app, release, how)
-		},
+			return s.test(ctx, c.Rack, c.App, release, how)
+		}),
 	})
 	f.add(c.Flags())
 	c.Flags().StringVar(&release, "release", "", "test this release instead of building one")

@@ -14,7 +14,7 @@ import (
 )
 
 func (s CLI) timersCommand() *cobra.Command {
-	list := func(ctx context.Context, _ []string) error { return s.listTimers(ctx) }
+	list := s.OnApp(s.listTimers)
 	c := s.NewCommand(shell.Command{
 		Use: "timers", Short: "List, run and suspend timers (cron jobs)", Run: list,
 		Long: "List the app's timers (cron jobs), with each timer's schedule, its next run,\n" +
@@ -68,21 +68,13 @@ func (s CLI) timersCommand() *cobra.Command {
 func (s CLI) withTimer(
 	run func(context.Context, *client.Client, api.AppName, api.TimerName) error,
 ) func(context.Context, []string) error {
-	return func(ctx context.Context, args []string) error {
-		rack, app, err := s.Open(ctx)
-		if err != nil {
-			return err
-		}
-		return run(ctx, rack, app, api.TimerName(args[0]))
-	}
+	return s.OnApp(func(ctx context.Context, c shell.Call) error {
+		return run(ctx, c.Rack, c.App, api.TimerName(c.Args[0]))
+	})
 }
 
-func (s CLI) listTimers(ctx context.Context) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	timers, err := rack.Timers(ctx, app)
+func (s CLI) listTimers(ctx context.Context, c shell.Call) error {
+	timers, err := c.Rack.Timers(ctx, c.App)
 	if err != nil {
 		return err
 	}

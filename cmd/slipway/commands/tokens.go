@@ -17,7 +17,7 @@ import (
 
 func (s CLI) tokensCommand() *cobra.Command {
 	all := false
-	list := func(ctx context.Context, _ []string) error { return s.listTokens(ctx, all) }
+	list := s.OnRack(func(ctx context.Context, c shell.Call) error { return s.listTokens(ctx, c, all) })
 	c := s.NewCommand(shell.Command{
 		Use: "tokens", Short: "List, create and remove access tokens", Run: list,
 		Long: "List the rack's access tokens. Their secrets are never shown.\n\n" +
@@ -38,7 +38,7 @@ func (s CLI) tokensCommand() *cobra.Command {
 		Long: "Revoke a token, by its name or ID. The token stops working immediately, and its\n" +
 			"open streams are closed within seconds. You cannot remove the last admin token\n" +
 			"that never expires.",
-		Run: func(ctx context.Context, args []string) error { return s.deleteToken(ctx, args[0]) },
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error { return s.deleteToken(ctx, c, c.Args[0]) }),
 	}))
 	return c
 }
@@ -85,6 +85,7 @@ func (f *tokenFlags) token(name string) (t client.NewToken, err error) {
 
 func (s CLI) createTokenCommand() *cobra.Command {
 	f, secretOnly := tokenFlags{}, false
+	var t client.NewToken
 	c := s.NewCommand(shell.Command{
 		Use: "create NAME", Short: "Create a token", Args: shell.Between(1, 1),
 		Long: "Create an access token and print its secret, which is shown only once. The\n" +
@@ -92,13 +93,13 @@ func (s CLI) createTokenCommand() *cobra.Command {
 		Example: "  slipway rack tokens create ann --role admin\n  slipway rack tokens create ci --role deployer --app hello --app shop --expires 90d\n" +
 			"  slipway rack tokens create bob --role deployer --app staging --also proposer=production --also viewer\n" +
 			"  slipway rack tokens create wall --role viewer --json",
-		Run: func(ctx context.Context, args []string) error {
-			t, err := f.token(args[0])
-			if err != nil {
-				return err
-			}
-			return s.createToken(ctx, t, secretOnly)
+		Check: func(_ context.Context, args []string) (err error) {
+			t, err = f.token(args[0])
+			return err
 		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return s.createToken(ctx, c, t, secretOnly)
+		}),
 	})
 	f.add(c.Flags())
 	c.Flags().BoolVar(&secretOnly, "secret-only", false, "print only the secret to standard output")
@@ -107,6 +108,7 @@ func (s CLI) createTokenCommand() *cobra.Command {
 
 func (s CLI) inviteCommand() *cobra.Command {
 	f := tokenFlags{}
+	var t client.NewToken
 	c := s.NewCommand(shell.Command{
 		Use: "invite NAME", Short: "Invite a colleague with a link", Args: shell.Between(1, 1),
 		Long: "Print an invitation link to send to a colleague. The link works once, and\n" +
@@ -114,28 +116,24 @@ func (s CLI) inviteCommand() *cobra.Command {
 			"a command that logs in their CLI. Only your colleague sees the token.\n\n" +
 			"A new invitation with the same name replaces the previous one.",
 		Example: "  slipway rack tokens invite ann --role deployer --team shop",
-		Run: func(ctx context.Context, args []string) error {
-			t, err := f.token(args[0])
-			if err != nil {
-				return err
-			}
-			return s.invite(ctx, t)
+		Check: func(_ context.Context, args []string) (err error) {
+			t, err = f.token(args[0])
+			return err
 		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return s.invite(ctx, c, t)
+		}),
 	})
 	f.add(c.Flags())
 	return c
 }
 
-func (s CLI) invite(ctx context.Context, t client.NewToken) error {
-	rack, err := s.Connect(ctx)
+func (s CLI) invite(ctx context.Context, c shell.Call, t client.NewToken) error {
+	address, err := s.consoleAddress(ctx, c.Rack, false)
 	if err != nil {
 		return err
 	}
-	address, err := s.consoleAddress(ctx, rack, false)
-	if err != nil {
-		return err
-	}
-	link, err := rack.Invite(ctx, t)
+	link, err := c.Rack.Invite(ctx, t)
 	if err != nil {
 		return err
 	}
@@ -147,12 +145,8 @@ func (s CLI) invite(ctx context.Context, t client.NewToken) error {
 	})
 }
 
-func (s CLI) listTokens(ctx context.Context, all bool) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	tokens, err := rack.Tokens(ctx)
+func (s CLI) listTokens(ctx context.Context, c shell.Call, all bool) error {
+	tokens, err := c.Rack.Tokens(ctx)
 	if err != nil {
 		return err
 	}
@@ -199,18 +193,14 @@ func (s CLI) expiry(t api.Token) string {
 	return t.Expires.UTC().Format(shell.StampLayout)
 }
 
-func (s CLI) createToken(ctx context.Context, t client.NewToken, secretOnly bool) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
+func (s CLI) createToken(ctx context.Context, c shell.Call, t client.NewToken, secretOnly bool) error {
 	s.Quiet = s.Quiet || secretOnly
 	var doc struct {
 		Token  api.Token `json:"token"`
 		Secret string    `json:"secret"`
 	}
-	err = s.Step("Creating token "+shell.OneLine(t.Name), func() (string, error) {
-		doc.Token, doc.Secret, err = rack.CreateToken(ctx, t)
+	err := s.Step("Creating token "+shell.OneLine(t.Name), func() (_ string, err error) {
+		doc.Token, doc.Secret, err = c.Rack.CreateToken(ctx, t)
 		return fmt.Sprintf("%s of %s, expires %s", doc.Token.Role, tokenApps(doc.Token), s.expiry(doc.Token)), err
 	})
 	if err != nil {
@@ -224,13 +214,9 @@ func (s CLI) createToken(ctx context.Context, t client.NewToken, secretOnly bool
 	})
 }
 
-func (s CLI) deleteToken(ctx context.Context, token string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	err = s.Step("Deleting token "+shell.OneLine(token), func() (string, error) {
-		return "", rack.DeleteToken(ctx, token)
+func (s CLI) deleteToken(ctx context.Context, c shell.Call, token string) error {
+	err := s.Step("Deleting token "+shell.OneLine(token), func() (string, error) {
+		return "", c.Rack.DeleteToken(ctx, token)
 	})
 	if err != nil {
 		return err

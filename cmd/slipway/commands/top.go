@@ -24,20 +24,16 @@ func (s CLI) topCommand() *cobra.Command {
 		Example: "  slipway ps top\n  slipway ps top --rack-wide --once",
 		Long: "Show how much CPU and memory each process uses and reserves, busiest first. On\n" +
 			"a terminal, the table refreshes every 5 seconds until you press Ctrl-C.",
-		Run: func(ctx context.Context, _ []string) error {
-			return s.top(ctx, everywhere, once || s.JSON || s.Screen(s.Out) == nil)
-		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return s.top(ctx, c, everywhere, once || s.JSON || s.Screen(s.Out) == nil)
+		}),
 	})
 	c.Flags().BoolVar(&everywhere, "rack-wide", false, "show the processes of all apps")
 	c.Flags().BoolVar(&once, "once", false, "print the table once")
 	return c
 }
 
-func (s CLI) top(ctx context.Context, everywhere, once bool) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
+func (s CLI) top(ctx context.Context, c shell.Call, everywhere, once bool) (err error) {
 	var f client.ProcessFilter
 	if !everywhere {
 		if f.App, err = s.AppIn("."); err != nil {
@@ -45,7 +41,7 @@ func (s CLI) top(ctx context.Context, everywhere, once bool) error {
 		}
 	}
 	for {
-		processes, err := rack.Processes(ctx, f)
+		processes, err := c.Rack.Processes(ctx, f)
 		if err != nil {
 			return err
 		}

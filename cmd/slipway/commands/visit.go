@@ -29,13 +29,14 @@ func (s CLI) visitCommand() *cobra.Command {
 			"scripts or verify the certificate.\n\n" +
 			"On a terminal, this check runs automatically after an app's first deployment.",
 		Example: "  slipway apps visit\n  slipway apps visit admin /login", Args: shell.Between(0, 2),
-		Run: func(ctx context.Context, args []string) error {
-			_, page, err := s.pageOf(ctx, "visit", args)
+		Check: checkPage,
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			_, page, err := s.pageOf(ctx, c, "apps visit")
 			if err != nil {
 				return err
 			}
 			return s.visit(ctx, page)
-		},
+		}),
 	})
 }
 

@@ -16,7 +16,7 @@ import (
 )
 
 func (s CLI) volumesCommand() *cobra.Command {
-	list := func(ctx context.Context, _ []string) error { return s.listVolumes(ctx) }
+	list := s.OnApp(s.listVolumes)
 	const long = "List the volumes that hold the data of the app's services and databases, and\n" +
 		"the nodes that they are on. To see their sizes, run `slipway volumes sizes`.\n\n" +
 		"A restore or a move creates a new generation of a volume: a new set of its\n" +
@@ -35,12 +35,8 @@ func (s CLI) volumesCommand() *cobra.Command {
 	return c
 }
 
-func (s CLI) listVolumes(ctx context.Context) error {
-	rack, app, err := s.Open(ctx)
-	if err != nil {
-		return err
-	}
-	all, err := rack.VolumeRecords(ctx, app)
+func (s CLI) listVolumes(ctx context.Context, c shell.Call) error {
+	all, err := c.Rack.VolumeRecords(ctx, c.App)
 	if err != nil {
 		return err
 	}
@@ -57,7 +53,7 @@ func (s CLI) listVolumes(ctx context.Context) error {
 				s.Say("Note: %s", v.Loss)
 			}
 			if v.WaitsFor != nil && v.Waiting == "" {
-				s.Say("Note: %s waits: %s; see: slipway apps operations -a %s", v.Name(), shell.OneLine(v.WaitsFor.Text), app)
+				s.Say("Note: %s waits: %s; see: slipway apps operations -a %s", v.Name(), shell.OneLine(v.WaitsFor.Text), c.App)
 			}
 			if r := v.Restore; r != nil && r.Status == api.RestoreFailed && s.Now().Sub(r.Ended) < api.KeptGeneration {
 				what := fmt.Sprintf("restore of %s into %s", r.Backup, v.Name())
@@ -158,7 +154,7 @@ func (s CLI) giveUpCommand() *cobra.Command {
 			}); err != nil {
 				return err
 			}
-			s.adviseRackBackup(ctx, rack)
+			s.adviseRackBackup(ctx, c.Rack)
 			s.Say("To see it start: slipway ps -a %s", v.App)
 			return s.Print(now, shell.Nothing)
 		}),

@@ -62,7 +62,7 @@ func (s CLI) moveVolume(ctx context.Context, c shell.Call, node string, yes bool
 	if len(v.Older) > 0 && v.Older[0].Moved {
 		s.Say("Node %s keeps the old copy for a day.", v.Older[0].NodeName)
 	}
-	s.adviseRackBackup(ctx, rack)
+	s.adviseRackBackup(ctx, c.Rack)
 	return s.Print(v.VolumeRecord, shell.Nothing)
 }
 

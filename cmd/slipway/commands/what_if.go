@@ -45,17 +45,17 @@ func (s CLI) whatIfNodeCommand() *cobra.Command {
 			Use: "remove NODE", Names: shell.NodeNames, Short: "Show what happens if a node fails",
 			Long:    "Show what would happen if a node failed.",
 			Example: "  slipway rack what-if node remove n3", Args: shell.Between(1, 1),
-			Run: func(ctx context.Context, args []string) error {
-				return s.whatIf(ctx, "", client.WhatIf{RemoveNode: args[0]})
-			},
+			Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+				return s.whatIf(ctx, c, client.WhatIf{RemoveNode: c.Args[0]})
+			}),
 		}),
 		s.NewCommand(shell.Command{
 			Use: "drain NODE", Names: shell.NodeNames, Short: "Show what happens if you drain a node",
 			Long:    "Show what would happen if you drained a node.",
 			Example: "  slipway rack what-if node drain n3", Args: shell.Between(1, 1),
-			Run: func(ctx context.Context, args []string) error {
-				return s.whatIf(ctx, "", client.WhatIf{DrainNode: args[0]})
-			},
+			Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+				return s.whatIf(ctx, c, client.WhatIf{DrainNode: c.Args[0]})
+			}),
 		}),
 		s.whatIfAddCommand(),
 	)
@@ -66,6 +66,7 @@ func (s CLI) whatIfAddCommand() *cobra.Command {
 	n := 1
 	var cpu, memory, pool string
 	var labels []string
+	var nodes client.NewNodes
 	c := s.NewCommand(shell.Command{
 		Use: "add", Short: "Show what happens if nodes join",
 		Long: "Show what would happen if you added nodes. Any setting that you omit is copied\n" +
@@ -74,7 +75,7 @@ func (s CLI) whatIfAddCommand() *cobra.Command {
 			"cores.",
 		Example: "  slipway rack what-if node add --cpu 4 --memory 8192\n" +
 			"  slipway rack what-if node add --cpu 16 --memory 64GiB --pool front --label zone=a --count 3",
-		Run: func(ctx context.Context, _ []string) error {
+		Check: func(context.Context, []string) error {
 			bytes, err := shell.ParseMemory(memory)
 			if err != nil {
 				return err
@@ -86,7 +87,7 @@ func (s CLI) whatIfAddCommand() *cobra.Command {
 			if _, err := strconv.Atoi(cpu); err == nil && cores < 1000 {
 				cores *= 1000
 			}
-			nodes := client.NewNodes{Count: n, Pool: api.PoolName(pool), Labels: map[string]string{}}
+			nodes = client.NewNodes{Count: n, Pool: api.PoolName(pool), Labels: map[string]string{}}
 			// the rack checks the range
 			nodes.Capacity = api.Amount{CPU: cores, Memory: bytes}
 			for _, label := range labels {
@@ -96,8 +97,11 @@ func (s CLI) whatIfAddCommand() *cobra.Command {
 				}
 				nodes.Labels[name] = value
 			}
-			return s.whatIf(ctx, "", client.WhatIf{AddNodes: &nodes})
+			return nil
 		},
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			return s.whatIf(ctx, c, client.WhatIf{AddNodes: &nodes})
+		}),
 	})
 	c.Flags().StringVar(&cpu, "cpu", "0", "cores per node")
 	c.Flags().StringVar(&memory, "memory", "0", "memory per node")
@@ -108,28 +112,28 @@ func (s CLI) whatIfAddCommand() *cobra.Command {
 }
 
 func (s CLI) whatIfScaleCommand() *cobra.Command {
+	var counts map[api.ServiceName]int
 	return s.NewCommand(shell.Command{
 		Use: "scale SERVICE=COUNT...", Names: shell.ServiceNames, Short: "Show what happens if you scale services",
 		Args: shell.Between(1, -1),
 		Long: "Show what would happen if you changed the replica counts of an app's services,\n" +
 			"all at the same time.",
 		Example: "  slipway rack what-if scale web=20\n  slipway rack what-if scale web=20 worker=3",
-		Run: func(ctx context.Context, args []string) error {
-			app, err := s.AppIn(".")
-			if err != nil {
-				return err
-			}
-			counts := map[api.ServiceName]int{}
+		Check: func(_ context.Context, args []string) error {
+			counts = map[api.ServiceName]int{}
 			for _, arg := range args {
 				service, n, ok := strings.Cut(arg, "=")
 				many, err := strconv.Atoi(n)
 				if _, twice := counts[api.ServiceName(service)]; !ok || err != nil || twice {
-					return shell.Usage("what-if scale takes SERVICE=COUNT, each service once, got %q", arg)
+					return shell.Usage("rack what-if scale takes SERVICE=COUNT, each service once, got %q", arg)
 				}
 				counts[api.ServiceName(service)] = many
 			}
-			return s.whatIf(ctx, app, client.WhatIf{Scale: counts})
+			return nil
 		},
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			return s.whatIf(ctx, c, client.WhatIf{Scale: counts})
+		}),
 	})
 }
 
@@ -143,37 +147,24 @@ func (s CLI) whatIfDeployCommand() *cobra.Command {
 			"deployment, with the app's environment variables and overrides. Nothing is\n" +
 			"built.",
 		Example: "  slipway rack what-if deploy\n  slipway rack what-if deploy -m next.yml",
-		Run: func(ctx context.Context, args []string) error {
-			dir := shell.Directory(args)
-			app, err := s.AppIn(dir)
-			if err != nil {
-				return err
-			}
-			rack, err := s.Connect(ctx)
-			if err != nil {
-				return err
-			}
-			m, err := s.ReadSource(ctx, rack, source.Request{Dir: dir, Name: name, App: app})
+		Run: s.OnAppIn(func(ctx context.Context, c shell.Call) error {
+			m, err := s.ReadSource(ctx, c.Rack, source.Request{Dir: shell.Directory(c.Args), Name: name, App: c.App})
 			if err != nil {
 				return err
 			}
 			if err := m.Check(); err != nil {
 				return err
 			}
-			return m.Explain(s.whatIf(ctx, app, client.WhatIf{Deploy: m.Text}))
-		},
+			return m.Explain(s.whatIf(ctx, c, client.WhatIf{Deploy: m.Text}))
+		}),
 	})
 	c.Flags().StringVarP(&name, "manifest", "m", "", source.ManifestUsage)
 	return c
 }
 
 // whatIf asks the rack what a change would do, and prints the answer.
-func (s CLI) whatIf(ctx context.Context, app api.AppName, change client.WhatIf) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	w, err := rack.WhatIf(ctx, app, change)
+func (s CLI) whatIf(ctx context.Context, c shell.Call, change client.WhatIf) error {
+	w, err := c.Rack.WhatIf(ctx, c.App, change)
 	if err != nil {
 		return err
 	}

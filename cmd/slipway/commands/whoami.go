@@ -15,20 +15,16 @@ func (s CLI) whoamiCommand() *cobra.Command {
 		Long: "Show your token's name and role, the apps that it has access to, and when it\n" +
 			"expires. If the rack does not accept the token, the command exits with code 5.",
 		Example: "  slipway context whoami\n  slipway context whoami -r production --json",
-		Run:     func(ctx context.Context, _ []string) error { return s.whoami(ctx) },
+		Run:     s.OnRack(s.whoami),
 	})
 }
 
-func (s CLI) whoami(ctx context.Context) error {
-	rack, err := s.Connect(ctx)
+func (s CLI) whoami(ctx context.Context, c shell.Call) error {
+	t, err := c.Rack.Caller(ctx)
 	if err != nil {
 		return err
 	}
-	t, err := rack.Caller(ctx)
-	if err != nil {
-		return err
-	}
-	info, err := rack.Rack(ctx)
+	info, err := c.Rack.Rack(ctx)
 	if err != nil {
 		return err
 	}

@@ -24,17 +24,13 @@ func (s CLI) whyCommand() *cobra.Command {
 			"lines. The events that led there follow, newest first. For a process, they\n" +
 			"include what it replaced, which deployment started it, and who started that.",
 		Example: "  slipway why\n  slipway why web\n  slipway why pabcdefghij", Args: shell.Between(0, 1),
-		Run: func(ctx context.Context, args []string) error {
-			rack, app, err := s.Open(ctx)
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			w, err := c.Rack.Why(ctx, c.App, shell.First(c.Args))
 			if err != nil {
 				return err
 			}
-			w, err := rack.Why(ctx, app, shell.First(args))
-			if err != nil {
-				return err
-			}
-			return s.Print(w, func() error { return s.printWhy(w, s.versionNames(ctx, rack, app)) })
-		},
+			return s.Print(w, func() error { return s.printWhy(w, s.versionNames(ctx, c.Rack, c.App)) })
+		}),
 	})
 }
 

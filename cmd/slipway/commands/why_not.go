@@ -18,12 +18,8 @@ func (s CLI) whyNotCommand() *cobra.Command {
 			"and how far the node falls short. NODE is an ID or a name. The exit code is 0\n" +
 			"if a copy would fit, and 3 otherwise.",
 		Example: "  slipway nodes why-not web n3", Args: shell.Between(2, 2),
-		Run: func(ctx context.Context, args []string) error {
-			rack, app, err := s.Open(ctx)
-			if err != nil {
-				return err
-			}
-			w, err := rack.WhyNot(ctx, app, api.ServiceName(args[0]), args[1])
+		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
+			w, err := c.Rack.WhyNot(ctx, c.App, api.ServiceName(c.Args[0]), c.Args[1])
 			if err != nil {
 				return err
 			}
@@ -31,7 +27,7 @@ func (s CLI) whyNotCommand() *cobra.Command {
 				return err
 			}
 			return fitError(len(w.Reasons) == 0)
-		},
+		}),
 	})
 }
 

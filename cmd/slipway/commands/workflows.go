@@ -10,7 +10,7 @@ import (
 
 func (s CLI) workflowsCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
-		Use: "workflows", Short: "List and run pipelines", Run: s.listWorkflows,
+		Use: "workflows", Short: "List and run pipelines", Run: s.OnRack(s.listWorkflows),
 		Long: "List the pipelines that promote builds from one app to another, and the apps'\n" +
 			"git connections.",
 		Example: "  slipway pipeline workflows\n  slipway pipeline workflows run production",
@@ -22,26 +22,22 @@ func (s CLI) workflowsCommand() *cobra.Command {
 		Long: "Run a pipeline, which does the same as `slipway promote --from APP`. For a git\n" +
 			"connection, the command starts deploying a branch. Use `slipway git runs` to\n" +
 			"check its progress.",
-		Run: func(ctx context.Context, args []string) error {
-			rack, err := s.Connect(ctx)
-			if err != nil {
-				return err
-			}
-			w, err := rack.FindWorkflow(ctx, args[0])
+		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			w, err := c.Rack.FindWorkflow(ctx, c.Args[0])
 			if err != nil {
 				return err
 			}
 			if !w.Git && branch == "" {
-				return s.promoteFrom(ctx, rack, w.App, "", p)
+				return s.promoteFrom(ctx, c.Rack, w.App, "", p)
 			}
-			id, err := rack.RunWorkflow(ctx, w, branch)
+			id, err := c.Rack.RunWorkflow(ctx, w, branch)
 			if err != nil {
 				return err
 			}
 			return s.Print(map[string]string{"build": id}, func() error {
 				return s.Println("Started; follow it with: slipway git -a " + string(w.App))
 			})
-		},
+		}),
 	})
 	run.Flags().BoolVarP(&p.Wait, "wait", "w", true, "wait for the deployment to finish")
 	run.Flags().StringVar(&branch, "branch", "",
@@ -50,12 +46,8 @@ func (s CLI) workflowsCommand() *cobra.Command {
 	return c
 }
 
-func (s CLI) listWorkflows(ctx context.Context, _ []string) error {
-	rack, err := s.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	list, err := rack.Workflows(ctx)
+func (s CLI) listWorkflows(ctx context.Context, c shell.Call) error {
+	list, err := c.Rack.Workflows(ctx)
 	if err != nil {
 		return err
 	}
