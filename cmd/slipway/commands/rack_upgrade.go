@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/mod/semver"
 
 	"slipway/api"
 	"slipway/cmd/slipway/machines"
@@ -117,10 +118,27 @@ func (s CLI) upgrade(ctx context.Context, c shell.Call, finish bool) error {
 	if err := s.Print(u, func() error { return s.showUpgrade(u) }); err != nil {
 		return err
 	}
+	if note := outdatedNote(u.Servers); note != "" {
+		fmt.Fprintf(s.Err, "NOTE: %s\n", shell.OneLine(note))
+	}
 	if len(u.Wait) > 0 {
 		return api.Errorf(api.CodeConflict, "do not upgrade a machine now: %s", strings.Join(u.Wait, "; "))
 	}
 	return nil
+}
+
+// outdatedNote says how to upgrade a rack that is too old for this CLI, which can only inspect it and back it up. It
+// returns "" for any other rack.
+func outdatedNote(servers []api.Server) string {
+	for _, one := range servers {
+		release := semver.MajorMinor("v" + strings.TrimPrefix(one.Version, "v"))
+		if release != "" && semver.Compare(release, "v"+api.OldestVersion) < 0 {
+			return fmt.Sprintf("server %s runs %s, and this CLI needs %s or newer. Upgrade the rack to %[3]s first, "+
+				"one release at a time, each with the CLI of that release; see docs/rack/upgrade.md",
+				one.Called(), one.Version, api.OldestVersion)
+		}
+	}
+	return ""
 }
 
 func (s CLI) showUpgrade(u api.Upgrade) error {
