@@ -44,17 +44,23 @@ type forge struct {
 
 // newForge adds a git host to the rack. The caller must call stop.
 func (r *rack) newForge(allow ...string) *forge {
+	f := r.serveForge("127.0.0.1:3000")
+	r.must(r.PutGitHost(r.ctx, api.GitHost{Kind: api.Gitea, URL: "http://127.0.0.1:3000", Allow: allow,
+		HookURL: "https://" + httpAddr}, "TOPSECRET"))
+	return f
+}
+
+// serveForge starts a git host at an address in the bubble. The caller must call stop.
+func (r *rack) serveForge(addr string) *forge {
 	f := &forge{r: r, names: map[string]string{"1": "acme/shop", "2": "other/shop"}, heads: map[string]string{},
 		files: map[string]string{}, pulls: map[int]map[string]any{}, comments: map[int][]map[string]any{},
 		statuses: map[string]map[string]string{}}
 	l, web := newPipes(), &http.Server{Handler: f}
 	r.mu.Lock()
-	r.listeners["127.0.0.1:3000"], r.forge = l, f
+	r.listeners[addr], r.forge = l, f
 	r.mu.Unlock()
 	go web.Serve(l) // until its Close
 	f.stop = func() { web.Close() }
-	r.must(r.PutGitHost(r.ctx, api.GitHost{Kind: api.Gitea, URL: "http://127.0.0.1:3000", Allow: allow,
-		HookURL: "https://" + httpAddr}, "TOPSECRET"))
 	return f
 }
 

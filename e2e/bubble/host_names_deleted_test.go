@@ -52,7 +52,7 @@ func TestADeletedAppKeepsItsAddresses(t *testing.T) {
 	})
 }
 
-// TestAnAddressThatWasTakenIsReported: a rack of version 0.5.0 lets another app take the addresses of a deleted one.
+// TestAnAddressThatWasTakenIsReported: the stored rack of version 0.5.0 has let another app take the addresses of a deleted one.
 func TestAnAddressThatWasTakenIsReported(t *testing.T) {
 	need.Root(t)
 	withStored(t, "0.5.0", func(r *rack, old *oldrack.Rack) {
@@ -61,16 +61,9 @@ func TestAnAddressThatWasTakenIsReported(t *testing.T) {
 		m.startAgent()
 		defer m.shutDown()
 		m.hasAllOf(old, "at first")
-		rack, err := r.Rack(r.ctx)
-		r.must(nil, err)
-		own, long := "later."+rack.Domain, "api.later."+rack.Domain
-		succeeded(r, r.deploy("later", webAndAPI()))
-		succeeded(r, r.deploy("bb", webAndAPI()))
-		r.must(r.CreateTeam(r.ctx, api.Team{Name: "other"}))
-		r.must(nil, r.MoveApp(r.ctx, "bb", "other"))
-		r.deleteWholly("later")
-		r.must(r.AddDomains(r.ctx, "bb", "", own, long, "later--api."+rack.Domain))
-		r.types("slipway apps undelete later")
+		m.awaitCopies(oldrack.Robbed)
+		m.awaitCopies(oldrack.Robber)
+		const own, long = "later.localhost", "api.later.localhost"
 		before := r.answering()
 		r.must(r.FinishUpgrade(r.ctx))
 		if now := r.answering(); !maps.Equal(now, before) || now[own] != "bb" {
@@ -87,7 +80,7 @@ func TestAnAddressThatWasTakenIsReported(t *testing.T) {
 				r.t.Errorf("the status lacks %q:\n%s", text, out)
 			}
 		}
-		for _, host := range []string{own, long, "later--api." + rack.Domain} {
+		for _, host := range []string{own, long, "later--api.localhost"} {
 			r.types("slipway domains move " + host + " later")
 		}
 		r.types("slipway status -a later", "Nothing is wrong with later.")

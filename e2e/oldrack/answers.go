@@ -8,64 +8,108 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"slipway/api"
 	"slipway/api/client"
-	"slipway/raftstore/state"
-)
-
-// What each rack has, as far as its release could do that.
-const (
-	// App has two releases, the service web with a volume, the Redis cache with a backup, and a timer.
-	App api.AppName = "shop"
-	// Site is an app with one build from a Dockerfile. Its image is whole, and has Precious in a file.
-	Site api.AppName = "site"
-	// File is in the volume of web. It has Precious, and in the backup of the volume Earlier.
-	File = "/files/uploads/kept"
-	// Precious is also the value of a variable, of a key in the database, and a line in the log of web.
-	Precious = "precious words"
-	Earlier  = "earlier words"
+	"slipway/e2e/programs"
 )
 
 // Answers are what a rack knows, as documents of JSON, by question.
 type Answers map[string]any
 
-// Ask returns what a rack knows. It leaves out the questions that are newer than a format.
-func Ask(ctx context.Context, c *client.Client, format uint32) (Answers, error) {
-	answers := Answers{}
-	var errs []error
-	note := func(question string) func(any, error) {
-		return func(answer any, err error) {
-			answers[question] = answer
-			if err != nil {
-				errs = append(errs, fmt.Errorf("ask for %s: %w", question, err))
-			}
+// survey collects answers, and the errors of the questions.
+type survey struct {
+	*client.Client
+	release programs.Release
+	answers Answers
+	errs    []error
+}
+
+func (s *survey) note(question ...any) func(any, error) {
+	name := strings.TrimSpace(fmt.Sprintln(question...))
+	return func(answer any, err error) {
+		s.answers[name] = answer
+		if err != nil {
+			s.errs = append(s.errs, fmt.Errorf("ask for %s: %w", name, err))
 		}
 	}
-	note("apps")(c.Apps(ctx))
-	note("builds")(c.Builds(ctx, App))
-	note("releases")(c.Releases(ctx, App))
-	note("first release")(c.Release(ctx, App, "v1"))
-	note("deployments")(c.Deployments(ctx, App))
-	note("services")(c.Services(ctx, App))
-	note("tokens")(c.Tokens(ctx))
-	note("registries")(c.Registries(ctx))
-	note("events")(events(ctx, c))
-	env, _, err := c.Env(ctx, App, "")
-	note("environment")(env, err)
-	if format >= state.FormatBackups {
-		note("timers")(c.Timers(ctx, App))
-		database, err := c.Resource(ctx, App, "cache")
-		note("address of the database")(database.URL, err)
-		note("backups")(c.Backups(ctx, App))
-		note("sums of backups")(sums(ctx, c))
+}
+
+// Ask returns what a rack knows about all that a release has stored, except for the apps with unfinished work.
+func Ask(ctx context.Context, c *client.Client, release programs.Release) (Answers, error) {
+	s := &survey{Client: c, release: release, answers: Answers{}}
+	s.askRack(ctx)
+	for _, app := range SettledApps(release) {
+		s.askApp(ctx, app)
 	}
-	if format >= state.FormatVolumes {
-		note("volumes")(c.VolumeRecords(ctx, App))
-	}
-	text, err := json.Marshal(answers)
+	s.askData(ctx)
+	text, err := json.Marshal(s.answers)
 	var documents Answers
-	return documents, errors.Join(errors.Join(errs...), err, json.Unmarshal(text, &documents))
+	return documents, errors.Join(errors.Join(s.errs...), err, json.Unmarshal(text, &documents))
+}
+
+func (s *survey) askRack(ctx context.Context) {
+	s.note("tokens")(s.Tokens(ctx))
+	s.note("registries")(s.Registries(ctx))
+	s.note("events")(events(ctx, s.Client))
+	if s.release.Since("0.2.0") {
+		s.note("deleted apps")(s.DeletedApps(ctx))
+		s.note("certificates")(s.Certificates(ctx))
+		drains, err := s.Drains(ctx)
+		for _, d := range drains {
+			s.note("log drain", d.Name)(d.URL, nil)
+		}
+		s.note("number of log drains")(len(drains), err)
+	}
+	if s.release.Since("0.3.0") {
+		s.note("teams")(s.Teams(ctx))
+		s.note("alert channels")(s.Channels(ctx, ""))
+		s.note("git hosts")(s.GitHosts(ctx))
+		s.note("git connections")(s.GitConnections(ctx, ""))
+		s.note("pipelines")(s.Pipelines(ctx, Gated))
+		s.note("proposals")(s.Proposals(ctx, Gated))
+		s.note("domains")(s.Domains(ctx, App))
+		s.note("jobs")(s.Jobs(ctx, App))
+	}
+	if s.release.Since("0.4.0") {
+		s.note("shared variables")(s.SharedVariables(ctx))
+		known, err := s.Manifest(ctx, Derived)
+		s.note("derived manifest")(known.Held, err)
+	}
+}
+
+func (s *survey) askApp(ctx context.Context, app api.AppName) {
+	s.note("app", app)(s.App(ctx, app))
+	s.note("builds of", app)(s.Builds(ctx, app))
+	s.note("releases of", app)(s.Releases(ctx, app))
+	s.note("first release of", app)(s.Release(ctx, app, "v1"))
+	s.note("newest release of", app)(s.Release(ctx, app, ""))
+	s.note("deployments of", app)(s.Deployments(ctx, app))
+	s.note("services of", app)(s.Services(ctx, app))
+	env, _, err := s.Env(ctx, app, "")
+	s.note("environment of", app)(env, err)
+	if s.release.Since("0.3.0") {
+		s.note("volumes of", app)(s.VolumeRecords(ctx, app))
+	}
+}
+
+func (s *survey) askData(ctx context.Context) {
+	if !s.release.Since("0.2.0") {
+		return
+	}
+	s.note("timers")(s.Timers(ctx, App))
+	for _, name := range []api.ResourceName{"cache", "database"} {
+		resource, err := s.Resource(ctx, App, name)
+		s.note("address of", name)(resource.URL, err)
+	}
+	shared, err := s.SharedResource(ctx, Shared)
+	s.note("address of", Shared)(shared.URL, err)
+	s.note("backups")(s.Backups(ctx, App))
+	s.note("sums of backups")(sums(ctx, s.Client))
+	if s.release.Since("0.3.0") {
+		s.note("backups of the whole app")(s.AppBackups(ctx, App))
+	}
 }
 
 // events returns the past events of App by their numbers, so that later ones do not matter.
@@ -77,7 +121,7 @@ func events(ctx context.Context, c *client.Client) (map[string]api.Event, error)
 	})
 }
 
-// sums reads each backup of the database.
+// sums reads each backup of the databases.
 func sums(ctx context.Context, c *client.Client) (map[api.BackupID]string, error) {
 	backups, err := c.Backups(ctx, App)
 	all := map[api.BackupID]string{}

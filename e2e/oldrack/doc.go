@@ -1,4 +1,4 @@
-// Package oldrack has a small rack of each release, as its programs left it on the disk, and what it answered then.
+// Package oldrack has a full rack of each release, as its programs left it on the disk, and what it answered then.
 // e2e/bubble opens them with the current code. So the data of every release are tested without its programs.
 //
 // A file in testdata is never written again. After a release, add it to programs.Releases, and write its file with:

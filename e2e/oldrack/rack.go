@@ -15,20 +15,27 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/e2e/programs"
 )
 
 //go:embed testdata
 var files embed.FS
 
-// Rack is a rack of one machine, which was shut down.
+// Rack is a rack of one machine, whose program was killed. Its state is only in the Raft log, so a server replays it.
 type Rack struct {
+	programs.Release
 	Ended    time.Time
-	Format   uint32
 	Node     api.NodeID
 	NodeName string
-	Answers  Answers
-	// Files are those of the data directory of "slipwayd dev", below server, node and machine. The layers of base images
-	// are left out.
+	// HTTP and HTTPS are the ports of its router. Its domain is localhost.
+	HTTP, HTTPS int
+	// Tokens has the secrets of the tokens, by name.
+	Tokens map[string]string
+	// GitHost is the address at which its git host listened, as HOST:PORT.
+	GitHost string
+	Answers Answers
+	// Files are those of the data directory of "slipwayd dev", below server, node and machine, and BackupFile. Large ones
+	// are left out: the layers of base images, and the data directory and the archive of Postgres.
 	Files []Entry `json:"-"`
 }
 
@@ -98,4 +105,16 @@ func (r *Rack) Write(folder, dir string) error {
 		}
 	}
 	return nil
+}
+
+// Images returns the references of the images in the rack's registry.
+func (r *Rack) Images() (refs []string) {
+	for _, e := range r.Files {
+		_, name, _ := strings.Cut(e.Path, "/v2/repositories/")
+		repository, hash, found := strings.Cut(name, "/_manifests/revisions/sha256/")
+		if found && e.Mode.IsDir() {
+			refs = append(refs, api.Image{Repository: repository, Digest: "sha256:" + hash}.Ref())
+		}
+	}
+	return refs
 }

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,11 +16,10 @@ import (
 	"slipway/e2e/need"
 	"slipway/e2e/programs"
 	"slipway/e2e/rig"
-	"slipway/raftstore/state"
 )
 
 // sizeMax keeps the repository small.
-const sizeMax = 200 << 10
+const sizeMax = 400 << 10
 
 // TestStoreRacks writes the file of each release that has none. It also fills a rack of the last release, so that this
 // code still works at the next one.
@@ -35,6 +33,7 @@ func TestStoreRacks(t *testing.T) {
 			continue
 		}
 		t.Run(release.Version, func(t *testing.T) {
+			t.Parallel()
 			packed := pack(t, run(t, release))
 			if len(packed) > sizeMax {
 				t.Fatalf("the rack has %d bytes, the limit is %d", len(packed), sizeMax)
@@ -53,7 +52,7 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// run starts a rack with the programs of a release, fills it, and shuts it down.
+// run starts a rack with the programs of a release, fills it, and kills it.
 func run(t *testing.T, release programs.Release) *Rack {
 	r := rig.Start(t, rig.Config{Place: rig.InOneProcess, Bin: release.Programs(t)})
 	upgrade, err := r.PlanUpgrade(t.Context())
@@ -61,76 +60,27 @@ func run(t *testing.T, release programs.Release) *Rack {
 	if upgrade.Format != release.Format {
 		t.Fatalf("the rack has format %d, and programs.Releases says %d", upgrade.Format, release.Format)
 	}
-	fill(r, upgrade.Format)
-	answers, err := Ask(t.Context(), r.Client, upgrade.Format)
+	stored := &Rack{Release: release, Node: upgrade.Nodes[0].ID, NodeName: upgrade.Nodes[0].Name,
+		HTTP: r.Rack.HTTP, HTTPS: r.HTTPS}
+	f := filler{r, stored}
+	f.fill()
+	stored.Answers, err = Ask(t.Context(), r.Client, release)
 	check(t, err)
+	backup := filepath.Join(t.TempDir(), "backup")
+	r.In(Passphrase+"\n").Must("rack", "backup", backup)
+	sealed, err := os.ReadFile(backup)
+	check(t, err)
+	f.leaveUnfinished()
+
 	machine := r.Nodes()[0]
-	machine.Stop()
-	check(t, machine.Down())
-	return &Rack{Ended: time.Now(), Format: upgrade.Format, Node: upgrade.Nodes[0].ID, NodeName: upgrade.Nodes[0].Name,
-		Answers: answers, Files: read(t, machine.Data)}
-}
-
-const web = `environment: [WORDS]
-services:
-  web:
-    image: redis:7
-    command: sh -c 'echo "$WORDS"; exec sleep 100000'
-    volumes: [/files]
-    scale: {cpu: 20, memory: 64}
-`
-
-const withDatabase = web + `    resources: [cache]
-resources:
-  cache: {type: redis, options: {version: 7, cpu: 20, mem: 32}}
-timers:
-  yearly: {schedule: "0 0 1 7 *", service: web, command: cat ` + File + `}
-`
-
-// fill does with the CLI of the release what its format allows.
-func fill(r *rig.Test, format uint32) {
-	app := func(args ...string) { r.Must(slices.Insert(args, 1, "-a", string(App))...) }
-	write := func(text string) {
-		app("exec", "web", "--", "sh", "-c", "mkdir -p "+filepath.Dir(File)+" && printf '"+text+"' >"+File)
-	}
-	manifest := web
-	if format >= state.FormatBackups {
-		manifest = withDatabase
-	}
-	r.BaseImages("redis")
-	r.Must("apps", "create", string(App))
-	app("env", "set", "WORDS="+Earlier)
-	app("deploy", source(r.T, "convox.yml", manifest))
-	write(Earlier)
-	if format >= state.FormatVolumes {
-		app("volumes", "backup", "web")
-	}
-	app("env", "set", "WORDS="+Precious, "--promote")
-	write(Precious)
-	if format >= state.FormatBackups {
-		r.In("SET kept '"+Precious+"'\n").Must("resources", "console", "cache", "-a", string(App))
-		app("resources", "backup", "cache")
-	}
-	r.Must("apps", "lock", string(App))
-	r.Must("tokens", "create", "ci", "--role", "deployer", "--app", string(App))
-	r.In("secret\n").Must("registries", "add", "images.example.com", "ann")
-	r.Must("apps", "create", string(Site))
-	r.Must("build", "-a", string(Site), source(r.T, "convox.yml", "services: {web: {build: ., command: /none}}",
-		"Dockerfile", "FROM scratch\nCOPY page /page\n", "page", Precious))
-}
-
-// source returns a directory with files: names, each followed by its text.
-func source(t *testing.T, files ...string) (dir string) {
-	dir = t.TempDir()
-	for i := 0; i < len(files); i += 2 {
-		check(t, os.WriteFile(filepath.Join(dir, files[i]), []byte(files[i+1]), 0o644))
-	}
-	return dir
+	machine.Kill()
+	stored.Ended = time.Now()
+	stored.Files = append(read(t, machine.Data), Entry{"backup/" + BackupFile, 0o600, sealed})
+	return stored
 }
 
 // read returns the files that belong to a stored rack.
 func read(t *testing.T, dir string) (all []Entry) {
-	const layerMax = 32 << 10
 	data := os.DirFS(dir)
 	for _, folder := range []string{"server", "node", "machine"} {
 		check(t, fs.WalkDir(data, folder, func(path string, d fs.DirEntry, err error) error {
@@ -138,7 +88,7 @@ func read(t *testing.T, dir string) (all []Entry) {
 				return err
 			}
 			info, err := d.Info()
-			if err != nil || strings.HasPrefix(path, "server/registry/") && info.Size() > layerMax {
+			if err != nil || leftOut(path, info) {
 				return err
 			}
 			e := Entry{Path: path, Mode: info.Mode()}
@@ -150,6 +100,21 @@ func read(t *testing.T, dir string) (all []Entry) {
 		}))
 	}
 	return all
+}
+
+// leftOut reports whether a file would only make the rack large.
+func leftOut(path string, info fs.FileInfo) bool {
+	const blobMax = 32 << 10
+	switch {
+	case info.IsDir():
+		return false
+	case !info.Mode().IsRegular(), path == "node/ballast":
+		return true
+	case strings.HasPrefix(path, "node/volumes/") && strings.Contains(path, "resource-database"):
+		return info.Name() != "PG_VERSION"
+	}
+	isBlob := strings.HasPrefix(path, "server/registry/") || strings.HasPrefix(path, "server/vault/")
+	return isBlob && info.Size() > blobMax
 }
 
 func pack(t *testing.T, r *Rack) []byte {

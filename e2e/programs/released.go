@@ -9,11 +9,13 @@ import (
 	"strings"
 	"testing"
 
+	"golang.org/x/mod/semver"
+
 	"slipway/e2e/need"
 )
 
-// Release is a released version. The current version has to be compatible with it: it can open its data, racks accept
-// its clients, and code that uses its packages still compiles.
+// Release is a released version. The current version can open the data of every release, and works together with the
+// programs of the last one.
 type Release struct {
 	Version string // what its programs report
 	Commit  string
@@ -31,6 +33,9 @@ func Releases() []Release {
 		{"0.6.0", "1269fa96c1fd88c80d47133710d8e2e475c52c2d", 15},
 	}
 }
+
+// Since reports whether the release is the given version, such as "0.3.0", or a later one.
+func (r Release) Since(version string) bool { return semver.Compare("v"+r.Version, "v"+version) >= 0 }
 
 // LastRelease returns the newest released version. Its machines work together with those of the current one.
 func LastRelease() Release {
