@@ -239,7 +239,7 @@ func (r *rack) restored() {
 func TestBackToAnOlderFormat(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
-	present, released := programs.Need(t), programs.Released(t, "0.4.0").Programs(t)
+	present, released := programs.Need(t), programs.LastRelease().Programs(t)
 	r := start(t, released, 1, 1)
 	r.notes()
 	server, node, before := r.Servers()[0], r.Nodes()[0], r.only("notes", "")

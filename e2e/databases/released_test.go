@@ -13,7 +13,6 @@ import (
 	"slipway/api"
 	"slipway/e2e/need"
 	"slipway/e2e/programs"
-	"slipway/raftstore/state"
 	"slipway/server/data/backups"
 )
 
@@ -36,7 +35,7 @@ func TestDumpsOfAllReleasesRestore(t *testing.T) {
 	need.Time(t)
 	t.Parallel()
 	for _, release := range programs.Releases() {
-		if release.Format < state.FormatBackups {
+		if !release.Since("0.2.0") {
 			continue
 		}
 		for kind, data := range releasedData {
@@ -75,11 +74,11 @@ func releasedDump(t *testing.T, release programs.Release, kind string) string {
 // backupScriptOf asks the sources of a release how it makes a backup.
 func backupScriptOf(t *testing.T, release programs.Release, kind string) string {
 	script := "Backup"
-	if release.Format < state.FormatVolumes {
+	if !release.Since("0.3.0") {
 		script = "Export"
 	}
 	pkg, tools := "slipway/internal/engines", "engines.Of(os.Args[1]).Tools()"
-	if release.Format < state.FormatV06 {
+	if !release.Since("0.6.0") {
 		pkg, tools = "slipway/manifest", "manifest.ToolsOf(os.Args[1])"
 	}
 	program := `package main

@@ -6,19 +6,16 @@ import (
 	"slipway/e2e/need"
 	"slipway/e2e/programs"
 	"slipway/e2e/rig"
-	"slipway/raftstore/state"
 )
 
 // TestArchivesOfAllReleasesRestore: a base backup and a log that a release has stored give the rows of their time
 // after an upgrade, and so does its dump.
 func TestArchivesOfAllReleasesRestore(t *testing.T) {
 	need.Long(t)
-	since := map[engine]uint32{
-		postgresEngine: state.FormatVolumes, mariadbEngine: state.FormatSickness, mysqlEngine: state.FormatSickness,
-	}
+	since := map[engine]string{postgresEngine: "0.3.0", mariadbEngine: "0.4.0", mysqlEngine: "0.4.0"}
 	for _, release := range programs.Releases() {
-		for e, format := range since {
-			if release.Format < format {
+		for e, version := range since {
+			if !release.Since(version) {
 				continue
 			}
 			t.Run(release.Version+"/"+e.kind, func(t *testing.T) {

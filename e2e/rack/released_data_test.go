@@ -25,7 +25,7 @@ func TestReleasedData(t *testing.T) {
 	need.Rack(t)
 	t.Parallel()
 	for _, release := range programs.Releases() {
-		if release.Format < state.FormatBackups {
+		if !release.Since("0.2.0") {
 			continue
 		}
 		t.Run(release.Version, func(t *testing.T) {
@@ -50,7 +50,7 @@ func keepsData(t *testing.T, release programs.Release) {
 		contains(t, "a backup of the release", d.Must("resources", "backup", resource, "-a", d.app), "proved")
 	}
 	archive := withArchive{rack: r, app: d.app}
-	if release.Format >= state.FormatVolumes { // before that, Postgres had no archive
+	if release.Since("0.3.0") { // before that, Postgres had no archive
 		archive.awaitWindows(1)
 	}
 	backups, databases, all := d.backups(d.app), d.resources(), d.lasting()

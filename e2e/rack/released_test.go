@@ -312,8 +312,8 @@ func (r *rack) keeps(app, since string, before map[string][]any) {
 	}
 }
 
-// TestReleasedVersions fills a rack of each released version and goes on with it as the present one. What the
-// rack knows is still there and what runs goes on, and the CLIs of both versions work with the racks of both.
+// TestReleasedVersions fills a rack of each release, and continues with the current programs. The rack knows all that
+// it knew, and no process restarts. The CLIs of the last release and of this version work with the racks of both.
 func TestReleasedVersions(t *testing.T) {
 	need.Rack(t)
 	t.Parallel()
@@ -323,30 +323,39 @@ func TestReleasedVersions(t *testing.T) {
 				need.Long(t)
 			}
 			t.Parallel()
-			continues(t, release)
+			r := startWith(t, rig.Config{Place: rig.InOneProcess, Bin: release.Programs(t)})
+			replies := r.types("one", habits...)
+			if release != programs.LastRelease() {
+				r.continuesFrom(release)
+				return
+			}
+			r.Tools = programs.Need(t)
+			r.repliesAlike("the new CLI with the old rack", "two", replies)
+			r.Await("end of all troubles", 20*time.Second, func() (string, bool) {
+				said, code := r.Slipway("status")
+				return said, code == 0
+			})
+			before := r.continuesFrom(release)
+			r.Tools = release.Programs(t)
+			r.keeps("one", "with the old CLI", before)
+			r.repliesAlike("the old CLI with the new rack", "three", replies)
 		})
 	}
 }
 
-func continues(t *testing.T, release programs.Release) {
-	present, old := programs.Need(t), release.Programs(t)
-	r := startWith(t, rig.Config{Place: rig.InOneProcess, Bin: old})
-	want := r.types("one", habits...)
-	r.Tools = present
-	same(t, "the new CLI with the old rack", want, r.types("two", habits...))
-	r.types("two", ends)
-	if release.Format >= state.FormatAlerts {
-		r.Await("end of all troubles", 20*time.Second, func() (string, bool) {
-			said, code := r.Slipway("status")
-			return said, code == 0
-		})
-	} else if out, code := r.Slipway("status"); code != 1 || !strings.Contains(out, "too old to list its troubles") {
-		t.Errorf("status of a rack without the list: exit code %d\n%s", code, out)
-	}
+// repliesAlike types the habits for a new app, compares the replies with earlier ones, and deletes the app.
+func (r *rack) repliesAlike(who, app string, want map[string]reply) {
+	same(r.T, who, want, r.types(app, habits...))
+	r.types(app, ends)
+}
 
+// continuesFrom upgrades a rack with the app "one", and returns what the release's own CLI showed of it before.
+func (r *rack) continuesFrom(release programs.Release) (before map[string][]any) {
+	r.Tools = release.Programs(r.T)
 	before, running := r.known("one"), ids(r.settled("one", 2))
+	r.Tools = programs.Need(r.T)
 	r.node.Stop()
-	r.node.Use(present)
+	r.node.Use(r.Tools)
 	r.Launch()
 	// The state calls the processes ready before the new agent has connected, but only the agent knows about their logs.
 	r.awaits("an answer of the node", 40*time.Second, func() (string, bool) {
@@ -354,7 +363,7 @@ func continues(t *testing.T, release programs.Release) {
 		return info, strings.Contains(info, `"logs"`) && !strings.Contains(info, `"missing"`)
 	}, "nodes")
 	if now := ids(r.settled("one", 2)); now != running {
-		t.Errorf("processes before the upgrade:\n%s\nand after:\n%s", running, now)
+		r.T.Errorf("processes before the upgrade:\n%s\nand after:\n%s", running, now)
 	}
 	r.keeps("one", "after the upgrade", before)
 	if release.Format < state.FormatNewest {
@@ -362,11 +371,8 @@ func continues(t *testing.T, release programs.Release) {
 		r.Must("rack", "upgrade", "--finish")
 	}
 	if out, _ := r.Slipway("status"); strings.Contains(out, "upgrade") {
-		t.Errorf("status after the end of the upgrade:\n%s", out)
+		r.T.Errorf("status after the end of the upgrade:\n%s", out)
 	}
 	r.keeps("one", "after the end of the upgrade", before)
-	r.Tools = old
-	r.keeps("one", "with the old CLI", before)
-	same(t, "the old CLI with the new rack", want, r.types("three", habits...))
-	r.types("three", ends)
+	return before
 }

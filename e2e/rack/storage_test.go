@@ -148,7 +148,7 @@ services:
 
 // TestStorageOfAnOlderApp: an app that version 0.5 has deployed keeps deploying, and keeps the files in its volumes.
 func TestStorageOfAnOlderApp(t *testing.T) {
-	need.Rack(t)
+	need.Long(t)
 	t.Parallel()
 	const app = "older"
 	r := startWith(t, rig.Config{Place: rig.InOneProcess, Bin: programs.Released(t, "0.5.0").Programs(t)})

@@ -33,7 +33,7 @@ var releaseCheck = []stage{
 	{name: "upgrades", tests: []string{
 		"e2e/rack TestReleasedVersions",
 		"e2e/rack TestReleasedData",
-		"e2e/cluster TestUpgradeFromBelowTheFloor",
+		"e2e/cluster TestUpgradeWithADatabase",
 		"e2e/cluster TestBackToAnOlderFormat",
 	}},
 	// The remaining stages count slow requests as failures, or emulate a processor, so each has the machine to itself.

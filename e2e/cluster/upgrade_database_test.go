@@ -10,54 +10,76 @@ import (
 	"slipway/api"
 	"slipway/e2e/need"
 	"slipway/e2e/programs"
+	"slipway/e2e/rig"
 	"slipway/raftstore/state"
 )
 
-// TestUpgradeFromBelowTheFloor upgrades three servers and three nodes of 0.3.0, whose format the current servers do not
-// serve. No request fails and no process restarts. The rack refuses changes until its last machine is upgraded.
-func TestUpgradeFromBelowTheFloor(t *testing.T) {
+// TestUpgradeWithADatabase upgrades three servers and three nodes of the last release one by one, takes all of them
+// back, and upgrades them again. No request fails, and no process restarts, not even the database.
+func TestUpgradeWithADatabase(t *testing.T) {
 	need.Long(t)
-	present, old := programs.Need(t), programs.Released(t, "0.3.0")
-	r := start(t, old.Programs(t), 3, 3)
+	present, release := programs.Need(t), programs.LastRelease()
+	released := release.Programs(t)
+	r := start(t, released, 3, 3)
 	r.BaseImages("postgres")
 	r.deploy("shop", copies)
 	r.deployLedger()
 	r.complete("shop", copies)
-	ledger := r.Must("ps", "-a", "ledger", "--json")
-	r.Tools = present
+	ledger := r.ledgerFacts()
 	l := r.loaded("shop", 50, 25)
 	l.begun(r)
-
-	// The leader goes first, against the manual's advice, so that a new server may lead old ones.
-	first := r.leader()
-	r.change(first, present)
-	for _, server := range r.Servers() {
-		if server != first {
-			r.change(server, present)
+	unharmed := func(when string) {
+		t.Helper()
+		l.unharmed(when)
+		if now := r.ledgerFacts(); now != ledger {
+			t.Errorf("%s, the ledger has\n%s\nand it had\n%s", when, now, ledger)
 		}
 	}
-	nodes := r.Nodes()
-	r.change(nodes[0], present)
-	r.change(nodes[1], present)
-	time.Sleep(40 * time.Second) // longer than the leader waits for a node that is silent, which this one is not
-	r.hasFormat(old.Format)
-	r.refuses("a change with an old node", "until these machines are upgraded: node "+nodes[2].Name()+" (0.3.0)",
-		"scale", "web", "--count", "1", "-a", "shop")
-	r.refuses("the status", "the rack accepts no changes", "status")
-	l.unharmed("until the last node")
 
-	r.change(nodes[2], present)
-	r.hasFormat(state.FormatFloor)
-	r.says("exec web -a ledger -- cat /files/note", "remember this")
-	if now := r.Must("ps", "-a", "ledger", "--json"); !slices.Equal(processIDs(t, now), processIDs(t, ledger)) {
-		t.Errorf("the processes of the ledger are\n%s\nand were\n%s", now, ledger)
-	}
-	r.use("at-the-floor")
+	r.Tools = present
+	r.changeAll(r.leaderFirst(), present) // against the manual's advice, so that a new server may lead old ones
+	r.changeAll(r.Nodes(), present)
+	r.use("upgraded")
+	r.hasFormat(release.Format)
+	unharmed("after the upgrade")
+
+	r.changeAll(r.Nodes(), released)
+	r.changeAll(r.leaderFirst(), released)
+	r.Tools = released
+	r.use("gone-back")
+	unharmed("after going back")
+
+	r.changeAll(r.leaderFirst(), present) // with the old CLI
+	r.changeAll(r.Nodes(), present)
+	r.Tools = present
 	r.finish(state.FormatNewest)
+	unharmed("after the end of the upgrade")
+
 	r.Must("restart", "resource-database", "-a", "ledger")
 	r.Must("env", "set", "WHAT=upgraded", "--promote", "-a", "ledger")
 	r.says("exec web -a ledger -- sh /files/count", "2 runs of the hook")
-	l.unharmed("after the last node")
+	l.unharmed("after a deployment of the ledger")
+}
+
+// leaderFirst returns the servers, beginning with the leader.
+func (r *rack) leaderFirst() []*rig.Part {
+	at := slices.Index(r.Servers(), r.leader())
+	return slices.Concat(r.Servers()[at:], r.Servers()[:at])
+}
+
+func (r *rack) changeAll(parts []*rig.Part, bin string) {
+	r.T.Helper()
+	for _, p := range parts {
+		r.change(p, bin)
+	}
+}
+
+// ledgerFacts returns the ledger's processes, the start time of its database, and the note in its volume.
+func (r *rack) ledgerFacts() string {
+	r.T.Helper()
+	const script = `psql "$DATABASE_URL" -Atc "SELECT pg_postmaster_start_time()" && grep remember /files/note`
+	return fmt.Sprintln(processIDs(r.T, r.Must("ps", "-a", "ledger", "--json"))) +
+		r.Must("exec", "web", "-a", "ledger", "--", "sh", "-c", script)
 }
 
 // deployLedger deploys an app that starts slowly, and has a database, a volume and a hook.
