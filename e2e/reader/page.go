@@ -17,7 +17,13 @@ type Page struct {
 // Open opens a page of docs/start.
 func (r *Reader) Open(name string) *Page {
 	r.t.Helper()
-	text, err := os.ReadFile("../../docs/start/" + name)
+	return r.OpenIn("../..", name)
+}
+
+// OpenIn is like Open, for the manual in another copy of the sources.
+func (r *Reader) OpenIn(tree, name string) *Page {
+	r.t.Helper()
+	text, err := os.ReadFile(tree + "/docs/start/" + name)
 	r.check(err)
 	p := &Page{reader: r, name: name, text: string(text)}
 	for _, block := range p.Blocks("sh") {

@@ -2,22 +2,28 @@ package reader
 
 import (
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
 	"slipway/api"
 	"slipway/e2e/need"
+	"slipway/e2e/programs"
 	"slipway/e2e/rig"
 )
 
 // TestQuickStart follows docs/start/quickstart.md, on a rack like that of make up.
 func TestQuickStart(t *testing.T) {
 	need.Rack(t)
-	rack := rig.Start(t, rig.Config{Place: rig.InOneProcess})
+	quickStart(rig.Start(t, rig.Config{Place: rig.InOneProcess}), "../..")
+}
+
+// quickStart follows the quick start in a copy of the sources.
+func quickStart(rack *rig.Test, tree string) {
 	rack.BaseImages("busybox")
-	r := New(rack, "../..")
-	page, err := os.ReadFile("../../docs/start/quickstart.md")
+	r := New(rack, tree)
+	page, err := os.ReadFile(filepath.Join(tree, "docs/start/quickstart.md"))
 	r.check(err)
 	r.Follow(string(page))
 }
@@ -26,7 +32,25 @@ func TestQuickStart(t *testing.T) {
 // frameworks, and e2e/rack the tutorial.
 func TestStartPages(t *testing.T) {
 	need.Long(t)
-	rack := rig.Start(t, rig.Config{Place: rig.InOneProcess})
+	startPages(rig.Start(t, rig.Config{Place: rig.InOneProcess}), "../..")
+}
+
+// TestPagesOfTheLastRelease types the start pages of the last release on a current rack, with the CLIs of both versions.
+func TestPagesOfTheLastRelease(t *testing.T) {
+	need.Long(t)
+	release := programs.LastRelease()
+	tree := release.Tree(t)
+	for name, cli := range map[string]string{"released CLI": release.Programs(t), "current CLI": programs.Need(t)} {
+		t.Run(name, func(t *testing.T) {
+			rack := rig.Start(t, rig.Config{Place: rig.InOneProcess})
+			rack.Tools = cli
+			quickStart(rack, tree)
+			startPages(rack, tree)
+		})
+	}
+}
+
+func startPages(rack *rig.Test, tree string) {
 	rack.BaseImages("busybox")
 	rack.DefaultDatabases()
 	rack.Catalogues("testdata/catalogues")
@@ -34,10 +58,10 @@ func TestStartPages(t *testing.T) {
 		"first-app.md": firstApp, "compose.md": fromCompose, "heroku.md": fromHeroku,
 		"nomad.md": fromNomad, "convox.md": fromConvox, "templates.md": fromATemplate,
 	} {
-		t.Run(page, func(t *testing.T) {
+		rack.T.Run(page, func(t *testing.T) {
 			r := New(rack.On(t), t.TempDir())
 			defer r.removeApps()
-			follow(r, r.Open(page))
+			follow(r, r.OpenIn(tree, page))
 		})
 	}
 }
