@@ -41,23 +41,10 @@ func TestTheManualUsesListedNames(t *testing.T) {
 	pages["../README.md"] = string(readme)
 	delete(pages, "reference/convox.md") // it compares the names with those of Convox
 	for file, page := range pages {
-		for _, complaint := range hiddenNames(root, withoutOutput(page)) {
+		for _, complaint := range hiddenNames(root, page) {
 			t.Errorf("%s: %s", file, complaint)
 		}
 	}
-}
-
-// transcriptRule matches a block that shows output, and typedRule the commands in it.
-var (
-	transcriptRule = regexp.MustCompile("(?s)```(console|text)\n.*?```")
-	typedRule      = regexp.MustCompile(`(?m)^ *\$ .*$`)
-)
-
-// withoutOutput removes quoted output from a page. The rack's messages have the names that older CLIs know.
-func withoutOutput(page string) string {
-	return transcriptRule.ReplaceAllStringFunc(page, func(block string) string {
-		return strings.Join(typedRule.FindAllString(block, -1), "\n")
-	})
 }
 
 // TestHiddenNames checks that each hidden name has a listed command with all its flags, and that the table in
