@@ -444,3 +444,29 @@ func TestALowerLimitOfBackupsActsAfterDays(t *testing.T) {
 	s.backUp("U11", "ann", "")
 	s.keeps("N2 N3 N4 U10 U11")
 }
+
+// `slipway backups` refuses a name that is both a database's and a service's, so advice uses the ID instead.
+func TestBackupNamesAreNotAmbiguous(t *testing.T) {
+	s := newShop(t, FormatNewest)
+	namesake := api.ServiceKey{App: "shop", Service: "db"}
+	s.start(database, 1, "n1")
+	s.start(uploads, 1, "n1")
+	if got := s.View().BackupName(s.record(database)); got != "db" {
+		t.Errorf("the database is called %q", got)
+	}
+	first, _ := s.View().Release("R1")
+	services := append(slices.Clone(first.Services),
+		api.ServiceSpec{Name: namesake.Service, Volumes: []api.Volume{{Name: "data", Path: "/data"}}})
+	s.must(CreateRelease{Release: api.Release{ID: "R2", App: "shop", Services: services}},
+		CreateDeployment{Deployment: api.Deployment{ID: "D2", App: "shop", Release: "R2"}},
+		SetWant{Key: namesake, Want: []api.Want{{Release: "R2", Count: 1}}},
+		ApplyPlan{Place: []api.Group{{Key: namesake, Release: "R2", Copies: []api.Copy{{ID: "p9", Slot: 1, Node: "n1"}}}}})
+	s.report("p9", api.ProcessStatus{State: api.StateRunning, Started: s.now, Health: api.HealthHealthy})
+	for k, want := range map[api.ServiceKey]string{
+		database: string(s.record(database).ID), namesake: string(s.record(namesake).ID), uploads: "web",
+	} {
+		if got := s.View().BackupName(s.record(k)); got != want {
+			t.Errorf("%s is called %q, want %q", k.Service, got, want)
+		}
+	}
+}
