@@ -20,7 +20,7 @@ func TestNoAppGetsTheNameOfTheConsole(t *testing.T) {
 	server := func(id, registry string) PutServer {
 		return PutServer{Server: api.Server{ID: id, Raft: id, Registry: registry, Formats: Formats()}}
 	}
-	apply("", RaiseFormat{To: FormatAlerts})
+	apply("", RaiseFormat{To: formatAlerts})
 	apply("needs a domain and HTTPS", PublishConsole{Name: "console"})
 	apply("", ConfigureRack{Rack: Rack{Domain: "rack.test", HTTPSPort: 443}})
 	apply("", server("s1", "s1.test:7421"))

@@ -31,7 +31,7 @@ func TestNothingIsClosedBesideANodeThatCannotEnforceIt(t *testing.T) {
 				t.Fatalf("with %+v, %+v: %v; want %q", closes, c, err, want)
 			}
 		}
-		apply("", RaiseFormat{To: FormatAlerts})
+		apply("", RaiseFormat{To: formatAlerts})
 		apply("", CreateApp{App: api.App{Name: "shop"}})
 		apply("", CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{{Name: "web", Closed: true}}}})
 		apply("", node("one"))

@@ -37,22 +37,22 @@ func (o older) routesIgnoreWebSocketTimeout() bool { return o < formatBalancers 
 // Before format 12.
 
 // Volumes have no records of their own. They are derived from processes, so they cannot be moved or restored.
-func (o older) volumesHaveNoRecords() bool { return o < FormatVolumes }
+func (o older) volumesHaveNoRecords() bool { return o < formatVolumes }
 
 // A deleted app remembers where its copies had volumes, but not where its one-offs, timers and hooks had them.
 func (o older) onlyCopiesLocateVolumes() bool { return o < formatLent }
 
 // A backup does not record its retention limit, and manual backups count toward the limit of the nightly ones.
-func (o older) backupsShareOneLimit() bool { return o < FormatVolumes }
+func (o older) backupsShareOneLimit() bool { return o < formatVolumes }
 
 // The backups of deleted apps are not uploaded to the bucket.
-func (o older) bucketSkipsDeletedApps() bool { return o < FormatVolumes }
+func (o older) bucketSkipsDeletedApps() bool { return o < formatVolumes }
 
 // A rack that was restored or recovered does not count as a copy of the original one.
-func (o older) restoredRackOwnsBucket() bool { return o < FormatVolumes }
+func (o older) restoredRackOwnsBucket() bool { return o < formatVolumes }
 
 // No event is recorded when the kernel kills a part of a process that keeps running.
-func (o older) killsHaveNoEvent() bool { return o < FormatVolumes }
+func (o older) killsHaveNoEvent() bool { return o < formatVolumes }
 
 // A token reaches any app that has one of its names, including a later app with the same name.
 func (o older) tokensFollowNames() bool { return o < formatApart }

@@ -27,7 +27,7 @@ func TestEveryKindHasARule(t *testing.T) {
 
 // TestOlderRacksSwitchAtOnce: servers before format 13 do, and all must come to the same state.
 func TestOlderRacksSwitchAtOnce(t *testing.T) {
-	for format, generation := range map[uint32]int32{FormatVolumes: 2, formatOperations: 1} {
+	for format, generation := range map[uint32]int32{formatVolumes: 2, formatOperations: 1} {
 		w := newWholeAppIn(t, format)
 		w.backUp("K1", api.BackupProved)
 		w.must(CreateProcess{Process: api.Process{ID: "prun", App: "shop", Service: "web", Kind: api.KindRun, Release: "R1"}},

@@ -12,7 +12,7 @@ func (s *shop) database() Database { return DatabaseOf(s.record(database)) }
 
 // durable returns a shop whose database is on n1, with the standbys 2 and 3 on n2 and n3.
 func durable(t *testing.T) *shop {
-	s := newShop(t, FormatVolumes)
+	s := newShop(t, formatVolumes)
 	s.must(SetWant{Key: database, Want: []api.Want{{Release: "R1", Count: 1}}})
 	s.serve(s.start(database, 1, "n1"))
 	for _, number := range []int32{2, 3} {

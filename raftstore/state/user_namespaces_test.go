@@ -42,7 +42,7 @@ func TestWhoGetsAUserNamespace(t *testing.T) {
 
 func TestAnUpgradeChangesNoUsers(t *testing.T) {
 	for apps, want := range []api.UserNamespaces{api.NamespacesDefault, api.NamespacesAsked} {
-		s := newStory(t, FormatVolumes)
+		s := newStory(t, formatVolumes)
 		s.do("rack", ConfigureRack{Rack: Rack{Name: "test", ClusterID: "c"}})
 		for range apps {
 			s.do("ann", CreateApp{App: api.App{Name: "shop"}})

@@ -177,7 +177,7 @@ func (s *shop) next(k api.ServiceKey, want ...string) {
 // TestVolumesAreAdoptedWhereTheyAre: the upgrade changes no process and no directory, and before it, the state has
 // nothing that an older server does not know.
 func TestVolumesAreAdoptedWhereTheyAre(t *testing.T) {
-	s := newShop(t, FormatVolumes-1)
+	s := newShop(t, formatVolumes-1)
 	s.start(database, 1, "n1")
 	s.end(s.start(uploads, 1, "n2"))
 	s.start(numbered, 1, "n1")
@@ -189,7 +189,7 @@ func TestVolumesAreAdoptedWhereTheyAre(t *testing.T) {
 			t.Errorf("the snapshot of the old format has %s", word)
 		}
 	}
-	s.must(RaiseFormat{To: FormatVolumes})
+	s.must(RaiseFormat{To: formatVolumes})
 	s.has(database, "1@n1[data]")
 	s.has(uploads, "1@n2[data]")
 	s.has(numbered, "1@n1[data@1]; 1@n3[data@2]")
@@ -208,7 +208,7 @@ func TestVolumesAreAdoptedWhereTheyAre(t *testing.T) {
 
 // TestADatabaseHasDataOnceItWasReady: before that, its node may empty the volume.
 func TestADatabaseHasDataOnceItWasReady(t *testing.T) {
-	s := newShop(t, FormatVolumes)
+	s := newShop(t, formatVolumes)
 	id, plan := s.plan(database, 1, "n1")
 	s.must(plan)
 	s.has(database, "")
@@ -230,7 +230,7 @@ func TestARestoreSwitchesOnlyAtItsEnd(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newShop(t, FormatVolumes)
+			s := newShop(t, formatVolumes)
 			old := s.start(database, 1, "n1")
 			s.backUp("K1", "rack", "")
 			filler, end := s.fill("K1", "n2")
@@ -255,7 +255,7 @@ func TestARestoreSwitchesOnlyAtItsEnd(t *testing.T) {
 }
 
 func TestARestoreKeepsTheOldGenerationForADay(t *testing.T) {
-	s := newShop(t, FormatVolumes)
+	s := newShop(t, formatVolumes)
 	old := s.start(database, 1, "n1")
 	s.backUp("K1", "rack", "")
 	filler, end := s.fill("K1", "n2")
@@ -298,7 +298,7 @@ func TestARestoreKeepsTheOldGenerationForADay(t *testing.T) {
 }
 
 func TestLostVolumesHaveAWayBack(t *testing.T) {
-	s := newShop(t, FormatVolumes)
+	s := newShop(t, formatVolumes)
 	s.start(database, 1, "n1")
 	s.start(uploads, 1, "n1")
 	giveUp := GiveUpVolume{App: "shop", Volume: s.record(uploads).ID, Suffix: "x"}
@@ -324,7 +324,7 @@ func TestLostVolumesHaveAWayBack(t *testing.T) {
 
 // TestAMissingVolumeIsRecorded: it is found again, or given up in its place, so that other volumes of the service stay.
 func TestAMissingVolumeIsRecorded(t *testing.T) {
-	s := newShop(t, FormatVolumes)
+	s := newShop(t, formatVolumes)
 	s.end(s.start(uploads, 1, "n1"))
 	miss := func() {
 		id, plan := s.plan(uploads, 1, "n1")
@@ -347,7 +347,7 @@ func TestAMissingVolumeIsRecorded(t *testing.T) {
 
 // TestAnOldGenerationOfOneCopyLeavesTheOthers: their first generations are in the same directory.
 func TestAnOldGenerationOfOneCopyLeavesTheOthers(t *testing.T) {
-	s := newShop(t, FormatVolumes)
+	s := newShop(t, formatVolumes)
 	s.start(numbered, 1, "n1")
 	s.start(numbered, 2, "n1")
 	id := s.record(numbered).ID
@@ -363,7 +363,7 @@ func TestAnOldGenerationOfOneCopyLeavesTheOthers(t *testing.T) {
 
 // TestADeletedAppKeepsItsGenerations: they come back with it, and all are removed with it.
 func TestADeletedAppKeepsItsGenerations(t *testing.T) {
-	s := newShop(t, FormatVolumes)
+	s := newShop(t, formatVolumes)
 	s.end(s.start(database, 1, "n1"))
 	s.backUp("K1", "rack", "")
 	filler, end := s.fill("K1", "n2")
@@ -400,7 +400,7 @@ func (s *shop) keeps(want string) {
 }
 
 func TestOnlyNightlyBackupsPushOutNightlyOnes(t *testing.T) {
-	s := newShop(t, FormatVolumes)
+	s := newShop(t, formatVolumes)
 	s.deploy("R2", 2)
 	s.backUp("N1", "rack", "")
 	s.backUp("N2", "rack", "")
@@ -421,11 +421,11 @@ func TestOnlyNightlyBackupsPushOutNightlyOnes(t *testing.T) {
 }
 
 func TestALowerLimitOfBackupsActsAfterDays(t *testing.T) {
-	s := newShop(t, FormatVolumes-1)
+	s := newShop(t, formatVolumes-1)
 	for _, id := range []api.BackupID{"N1", "N2", "N3"} {
 		s.backUp(id, "rack", "")
 	}
-	s.must(RaiseFormat{To: FormatVolumes})
+	s.must(RaiseFormat{To: formatVolumes})
 	s.deploy("R2", 1)
 	for i := range 10 {
 		s.backUp(api.BackupID(fmt.Sprint("U", i)), "ann", "")
