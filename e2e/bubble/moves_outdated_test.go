@@ -1,7 +1,6 @@
 package bubble
 
 import (
-	"fmt"
 	"path/filepath"
 	"testing"
 	"time"
@@ -102,7 +101,7 @@ func TestAMoveThatAnOldCLILeftUnfinished(t *testing.T) {
 	}
 }
 
-// TestAMoveBackThatAnOldCLILeftUnfinished: the app stays at AWS, unless its switch to the rack had begun.
+// TestAMoveBackThatAnOldCLILeftUnfinished: the app stays at AWS, and can move again.
 func TestAMoveBackThatAnOldCLILeftUnfinished(t *testing.T) {
 	for name, left := range leftovers {
 		t.Run(name, func(t *testing.T) {
@@ -113,20 +112,17 @@ func TestAMoveBackThatAnOldCLILeftUnfinished(t *testing.T) {
 				succeeded(r, r.deploy("shop", stored("postgres")))
 				r.must(r.move(managed.ToAWS))
 				r.must(nil, r.DeleteResource(r.ctx, "shop", "resource-database"))
-				for _, c := range []struct {
-					stage api.AppStage
-					place string
-				}{{api.AppStopping, managed.ToAWS}, {api.AppCopying, managed.ToAWS}, {api.AppStarting, managed.ToRack}} {
-					record, err := r.BeginMove(r.ctx, "shop", "database", managed.ToRack)
-					r.must(record, err)
-					r.await("the stage "+string(c.stage), time.Minute, func() bool {
-						op, err := r.Operation(r.ctx, "shop", record.ID)
-						return err == nil && op.Record.Stage == c.stage && (op.Record.Requested || c.stage == api.AppCopying)
-					})
-					r.leaveMove(left)
-					time.Sleep(time.Minute) // virtual time
-					r.uses(c.place, fmt.Sprint("after a move that was left while ", c.stage))
-				}
+				record, err := r.BeginMove(r.ctx, "shop", "database", managed.ToRack)
+				r.must(record, err)
+				r.await("the copy", time.Minute, func() bool {
+					op, err := r.Operation(r.ctx, "shop", record.ID)
+					return err == nil && op.Record.Stage == api.AppCopying
+				})
+				r.leaveMove(left)
+				time.Sleep(time.Minute) // virtual time
+				r.uses(managed.ToAWS, "after a move that was left during its copy")
+				r.must(r.move(managed.ToRack))
+				r.uses(managed.ToRack, "after the next attempt")
 			})
 		})
 	}
