@@ -27,7 +27,7 @@ func TestHealthyOnlyIfVisitorsAreServed(t *testing.T) {
 		"off No recent responses: 18 requests open":  func(v *vitals) { v.traffic.open = 18 },
 		"ok Running: no public service":              func(v *vitals) { v.services[0].URL = "" },
 		"off Status unknown: request statistics":     func(v *vitals) { v.traffic.incomplete = true },
-		"off Status unknown: the rack has not":       func(v *vitals) { v.app.State = "unknown" },
+		"off Status unknown: the rack has not":       func(v *vitals) { v.app.Status = "unknown" },
 		"bad 20% of requests are failing: 600 of 3,": func(v *vitals) { v.traffic.failed = 600 },
 		"warn 2% of requests are failing":            func(v *vitals) { v.traffic.failed = 60 },
 		"warn 50% of requests are failing: 1 of 2":   func(v *vitals) { v.traffic = traffic{total: 2, failed: 1} },

@@ -22,6 +22,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	logsearch "slipway/api/search"
 	"slipway/internal/requests"
 )
 
@@ -506,18 +507,34 @@ func (f *fakeRack) Session(stream grpc.BidiStreamingServer[pb.Frame, pb.Frame]) 
 	lines[55].Text, lines[56].Text = "WARN the cache is cold", `{"level":"error","msg":"card declined"}`
 	lines = append(lines, api.LogLine{At: f.ago(time.Second), App: "shop", Service: "resource-database",
 		Process: "pdbdbdbdbdb", Stream: "stderr", Seq: 1, Text: "LOG:  checkpoint starting"})
-	if err := stream.Send(&pb.Frame{Kind: &pb.Frame_Lines{Lines: pb.Marshal(lines)}}); err != nil {
+	if err := sendSelected(stream, &q, lines...); err != nil {
 		return err
 	}
 	if q.Follow {
 		later := api.LogLine{At: f.now, App: "shop", Service: "web", Process: "pqckiqeowoa", Stream: "stdout", Seq: 61,
 			Text: "order sent"}
-		if err := stream.Send(&pb.Frame{Kind: &pb.Frame_Lines{Lines: pb.Marshal([]api.LogLine{later})}}); err != nil {
+		if err := sendSelected(stream, &q, later); err != nil {
 			return err
 		}
 		<-stream.Context().Done()
 	}
 	return stream.Send(&pb.Frame{Kind: &pb.Frame_Exit{Exit: &pb.Exit{}}})
+}
+
+// sendSelected sends the lines that a query selects, as a node does.
+func sendSelected(stream grpc.BidiStreamingServer[pb.Frame, pb.Frame], q *api.LogQuery, lines ...api.LogLine) error {
+	pattern, err := logsearch.New(q)
+	if err != nil {
+		return pb.Error(err)
+	}
+	lines = slices.DeleteFunc(lines, func(l api.LogLine) bool {
+		return slices.Contains(q.Except, l.Service) || !q.Until.IsZero() && l.At.After(q.Until) ||
+			!pattern.Selects([]byte(l.Text), l.Stream == "stderr")
+	})
+	if len(lines) == 0 {
+		return nil
+	}
+	return stream.Send(&pb.Frame{Kind: &pb.Frame_Lines{Lines: pb.Marshal(lines)}})
 }
 
 func (f *fakeRack) GetProcess(_ context.Context, r *pb.ObjectRequest) (*pb.Document, error) {
