@@ -580,7 +580,7 @@ func (f *fakeRack) shell(stream grpc.BidiStreamingServer[pb.Frame, pb.Frame], op
 	}
 	if open.GetProcess() == "pmoqgxmvayv" {
 		return pb.Error(api.Errorf(api.CodeInvalid, "container %s: the command cannot be run: exec: \"sh\": executable "+
-			"file not found in $PATH", open.GetProcess()))
+			"file not found in $PATH", open.GetProcess()).Because(api.ReasonCannotRun))
 	}
 	f.shells.Add(1)
 	f.entered.Add(1)
