@@ -312,7 +312,12 @@ func (a *fakeAgent) logs(s *fakeStream, open *pb.Open) {
 			if j, ok := a.store.View().Job(q.Job); ok && strings.HasPrefix(j.Key, "chatty") { // stands for a job whose first lines the node has not kept
 				line.Seq = 5
 			}
-			s.send(&pb.Frame{Kind: &pb.Frame_Lines{Lines: pb.Marshal([]api.LogLine{line})}})
+			all := []api.LogLine{line}
+			if q.Exact {
+				all[0].Text, all[0].Bytes = "", "one two\n"
+				all = append(all, api.LogLine{Process: line.Process, Task: line.Task, Stream: "system", End: true})
+			}
+			s.send(&pb.Frame{Kind: &pb.Frame_Lines{Lines: pb.Marshal(all)}})
 		}
 		s.exit(0)
 		return
