@@ -249,15 +249,13 @@ func (i Image) Ref() string { return RackHost + "/" + i.Repository + "@" + i.Dig
 
 // Release is a numbered, immutable combination of a build, an environment and a manifest.
 type Release struct {
-	ID      ReleaseID `json:"id"`
-	App     AppName   `json:"app"`
-	Number  int       `json:"number"` // v1, v2, … per app
-	Build   BuildID   `json:"build,omitempty"`
-	Created time.Time `json:"created"`
-	// Sequence is higher for a later build, whatever the clocks say. It is 0 in the records of older versions.
-	Sequence    uint64 `json:"sequence,omitzero" since:"16"`
-	Author      string `json:"author"`
-	Description string `json:"description,omitempty"`
+	ID          ReleaseID `json:"id"`
+	App         AppName   `json:"app"`
+	Number      int       `json:"number"` // v1, v2, … per app
+	Build       BuildID   `json:"build,omitempty"`
+	Created     time.Time `json:"created"`
+	Author      string    `json:"author"`
+	Description string    `json:"description,omitempty"`
 	// Manifest is the text as it was in the build, not interpolated.
 	Manifest string `json:"manifest,omitempty"`
 	// Services is the result of the manifest and the environment, without secret values.
