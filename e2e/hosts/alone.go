@@ -27,6 +27,7 @@ func Alone(m *testing.M) int {
 	if os.Getenv(aloneVar) != "" || !need.Privileged() {
 		return m.Run()
 	}
+	need.InstallAhead()
 	code, err := runAlone()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

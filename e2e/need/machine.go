@@ -29,7 +29,18 @@ func Missing(t testing.TB, format string, args ...any) {
 func Containers(t testing.TB) {
 	t.Helper()
 	Root(t)
-	Program(t, "containerd", "runc", "nft", "ip", "busybox", "tini-static", "curl", "jq")
+	Program(t, ofNodes...)
+}
+
+// ofNodes are the programs that a node needs.
+var ofNodes = []string{"containerd", "runc", "nft", "ip", "busybox", "tini-static", "curl", "jq"}
+
+// InstallAhead installs the programs of a node, for tests that are about to lose the network. If that fails, each test
+// reports what it lacks.
+func InstallAhead() {
+	if missing := absent(ofNodes); len(missing) > 0 && os.Getenv(InstallVariable) != "" {
+		_ = exec.Command(filepath.Join(repository(), "scripts", "install.sh"), missing...).Run()
+	}
 }
 
 // Program is for programs of Debian's packages, by name or path. scripts/install.sh knows which package has each.
@@ -88,14 +99,21 @@ func script(t testing.TB, name string) string { return filepath.Join(Repository(
 // Repository returns the directory with go.mod.
 func Repository(t testing.TB) string {
 	t.Helper()
-	for dir := started; ; dir = filepath.Dir(dir) {
+	dir := repository()
+	if dir == "" {
+		t.Fatalf("%q is not within the repository; run the test in the directory of its package", started)
+	}
+	return dir
+}
+
+// repository returns the directory with go.mod, or "" if there is none.
+func repository() string {
+	for dir := started; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
 			return dir
 		}
-		if dir == filepath.Dir(dir) {
-			t.Fatalf("%q is not within the repository; run the test in the directory of its package", started)
-		}
 	}
+	return ""
 }
 
 // started is the directory of the package. Tests may leave it.
