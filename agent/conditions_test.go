@@ -53,22 +53,22 @@ func wantConditions(t *testing.T, a *Agent, after time.Duration, want string) {
 func TestALastingFaultIsReportedOnce(t *testing.T) {
 	for results, want := range map[string]string{
 		"aa.aa.":                         `[]`,
-		"abcdef":                         `["true"]`,
-		"a?aa??":                         `["true"]`,
-		"aaa..bbb":                       `["true" "" "true"]`,
-		"aaa" + strings.Repeat("?", 310): `["true" ""]`,
+		"abcdef":                         `[true]`,
+		"a?aa??":                         `[true]`,
+		"aaa..bbb":                       `[true false true]`,
+		"aaa" + strings.Repeat("?", 310): `[true false]`,
 	} {
 		virtual.Test(t, func(t *testing.T) {
 			a := probedAgent(nil, nil)
-			var got []string // "true" when a fault is reported, and "" when it is over
+			var got []bool // true when a fault is reported, and false when it is over
 			faulty := false
 			ctx, stop := context.WithCancel(t.Context())
 			defer stop()
 			left := strings.NewReader(results)
 			test := func(context.Context) (*api.NodeCondition, error) {
-				if all := a.conditions.list(); all != nil && len(*all) > 0 != faulty {
-					faulty = !faulty
-					got = append(got, map[bool]string{true: "true"}[faulty])
+				if now := a.conditions.of(api.NodeDNS) != nil; now != faulty {
+					faulty = now
+					got = append(got, now)
 				}
 				next, err := left.ReadByte()
 				if err != nil {
@@ -77,8 +77,8 @@ func TestALastingFaultIsReportedOnce(t *testing.T) {
 				return blockage(next == '.', next >= 'a', api.NodeCondition{Message: string(next)})
 			}
 			a.watchPart(ctx, probe{part: api.NodeDNS, test: test, every: time.Second, confirm: 2 * probeSoon})
-			if fmt.Sprintf("%q", got) != want {
-				t.Errorf("%s: reported %q, want %s", results, got, want)
+			if fmt.Sprint(got) != want {
+				t.Errorf("%s: reported %v, want %s", results, got, want)
 			}
 		})
 	}

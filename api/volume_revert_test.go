@@ -35,11 +35,11 @@ func TestAdviceToGoBackNamesWhatWasReplaced(t *testing.T) {
 	at := time.Unix(1e9, 0)
 	r := VolumeRecord{ID: "V1", App: "shop", Current: Generation{Number: 2, Since: at},
 		Older: []Generation{{Number: 1, Until: at.Add(KeptGeneration)}}}
-	if _, err := r.AwaitStart(false, StartMax); !strings.HasSuffix(err.Error(), "revert V1 --generation 1 -a shop") {
+	if _, err := r.AwaitStart(false, StartMax); !strings.HasSuffix(err.Error(), "backups undo V1 --generation 1 -a shop") {
 		t.Errorf("after a restore: %v", err)
 	}
 	r.Current = Generation{Number: 3, Since: at.Add(time.Hour)}
-	if _, err := r.AwaitStart(false, StartMax); strings.Contains(err.Error(), "revert") {
+	if _, err := r.AwaitStart(false, StartMax); strings.Contains(err.Error(), "undo") {
 		t.Errorf("after a switch: %v", err)
 	}
 }

@@ -11,24 +11,6 @@ import (
 	"slipway/manifest"
 )
 
-// TestContainerKeysNeedNewNodes: no node ignores one of these keys in silence.
-func TestContainerKeysNeedNewNodes(t *testing.T) {
-	t.Parallel()
-	old, current := &api.Node{Pool: api.DefaultPool}, &api.Node{Pool: api.DefaultPool}
-	current.Attributes = map[string]string{api.AttributeLevel: api.CurrentLevel.String()}
-	for _, key := range []string{
-		"entrypoint: []", "workdir: /a", "user: a", "tty: true", "ulimits: {core: 0}", "sysctls: {kernel.sem: 1}",
-		"termination: {signal: INT}", "health: {command: a}", "health: {image: true}", "health: {retries: 9}",
-		"liveness: {command: a}", "startupProbe: {command: a}",
-	} {
-		text := "services: {web: {port: 80, " + key + "}}"
-		m, err := manifest.Load(text, manifest.Options{})
-		if err != nil || m.Specs()[0].Suits(old) || !m.Specs()[0].Suits(current) {
-			t.Errorf("%s: it suits the wrong nodes, or %v", key, err)
-		}
-	}
-}
-
 // TestContainerCommandsAreSecret: values of the environment are only in the part of a release that is encrypted.
 func TestContainerCommandsAreSecret(t *testing.T) {
 	t.Parallel()

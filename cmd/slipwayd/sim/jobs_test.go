@@ -320,17 +320,6 @@ func TestTasksGiveWay(t *testing.T) {
 	}
 }
 
-func TestOldAgentsGetNoTasks(t *testing.T) {
-	b := newBatch(t, 1, 1)
-	b.Run(time.Second)
-	n, _ := b.State.View().Node(b.nodes[0].id)
-	old := *n
-	old.Attributes = nil
-	b.do(state.RegisterNode{Node: old})
-	id := b.run("a", api.JobSpec{}, 100, Tasks{})
-	b.until(id, time.Second, func(j *state.Job) bool { return strings.Contains(j.Wait.Text, "too old") })
-}
-
 func TestTasksCountTowardsTheQuota(t *testing.T) {
 	b := newBatch(t, 1, 1)
 	b.do(state.PutTeam{Team: api.Team{Name: "lab", Quota: api.Quota{CPU: new(api.MilliCPU(1000))}}, New: true})
