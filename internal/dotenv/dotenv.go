@@ -41,8 +41,10 @@ func Parse(file string) (env map[string]string, notes []string, err error) {
 	return r.env, r.notes, nil
 }
 
-// Skim reads a file that was written for another tool, and reports no mistakes. It skips a line that is not an
-// assignment. If it cannot read a value, it takes the rest of the line as written, so that no name is missed.
+// Skim reads a file that was written for a framework, and reports no mistakes. As in Node.js and Laravel, any "#"
+// outside of quotes begins a comment. Backslashes stay as they are, and text after a closing quote is ignored. It skips
+// a line that is not an assignment. If it cannot read a value, it takes the rest of the line as written, so that no
+// name is missed.
 func Skim(file string) map[string]string {
 	r := &reader{rest: decode(file), env: map[string]string{}, lenient: true}
 	for r.rest != "" {
@@ -80,7 +82,7 @@ func checkText(text string) error {
 
 // reader is the state of one call of Parse or Skim.
 type reader struct {
-	lenient    bool // an unknown escape stays as it is
+	lenient    bool // see Skim
 	rest       string
 	line       int // of the last statement
 	env        map[string]string
@@ -131,7 +133,9 @@ func (r *reader) value() (string, error) {
 	}
 	value, after, _ := strings.Cut(r.rest, "\n")
 	r.rest = after
-	if at := comment.FindStringIndex(value); at != nil {
+	if r.lenient {
+		value, _, _ = strings.Cut(value, "#")
+	} else if at := comment.FindStringIndex(value); at != nil {
 		value = value[:at[0]]
 	}
 	value = strings.TrimSpace(value)
@@ -168,17 +172,21 @@ func (r *reader) quoted(text string) (string, error) {
 				r.refer(text[1:i])
 			}
 			r.line += lines
+			if r.lenient && lines == 0 { // on a later line, the quote may be the opening one of another value
+				_, r.rest, _ = strings.Cut(text[i:], "\n")
+				return value.String(), nil
+			}
 			return value.String(), r.endOfLine(text[i+1:])
 		case c == '\n':
 			lines++
-		case c == '\\' && quote == '"' && i+1 < len(text):
-			if escaped, known := escapes[text[i+1]]; known {
-				c = escaped
-				i++
-			} else if !r.lenient {
+		case c == '\\' && quote == '"' && i+1 < len(text) && !r.lenient:
+			escaped, known := escapes[text[i+1]]
+			if !known {
 				r.line += lines
 				return "", errors.New(`tools disagree about a backslash in double quotes; write \\ or use single quotes`)
 			}
+			c = escaped
+			i++
 		}
 		value.WriteByte(c)
 	}

@@ -5,8 +5,10 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
 	"golang.org/x/text/encoding/unicode"
 	"pgregory.net/rapid"
+	"slipway/internal/textfile"
 )
 
 // TestParse reads files on which dotenv, Docker Compose and Heroku agree.
@@ -127,11 +129,16 @@ func TestJoinedFilesWithByteOrderMarks(t *testing.T) {
 
 func TestSkimReadsPastMistakes(t *testing.T) {
 	for text, want := range map[string]map[string]string{
-		"Copy this file to .env\nA=1":    {"A": "1"},
-		"# caf\xe9\r\nA=1 # why\r\n":     {"A": "1"},
-		`A="App\Models" # a class`:       {"A": `App\Models`},
-		"A=\"open\nSECRET=\"x\"\nB=2":    {"A": `"open`, "SECRET": "x", "B": "2"},
-		"A='it's'\nB='two\nC=lines'\nD=": {"A": "'it's'", "B": "two\nC=lines", "D": ""},
+		"Copy this file to .env\nA=1":       {"A": "1"},
+		"# caf\xe9\r\nA=1 # why\r\n":        {"A": "1"},
+		`A="App\Models" # a class`:          {"A": `App\Models`},
+		"A=\"open\nSECRET=\"x\"\nB=2":       {"A": `"open`, "SECRET": "x", "B": "2"},
+		"A='it's'\nB='two\nC=lines'\nD=":    {"A": "it", "B": "two\nC=lines", "D": ""},
+		"TTL=5#seconds\nDB=pgsql#mysql":     {"TTL": "5", "DB": "pgsql"},
+		"A=#none\nB=\"#fff\"":               {"A": "", "B": "#fff"},
+		`A="C:\new\tmp\"`:                   {"A": `C:\new\tmp\`},
+		"A=\"hello\" // note\nB=\"pgsql\";": {"A": "hello", "B": "pgsql"},
+		`A="" (optional)`:                   {"A": ""},
 	} {
 		if got := Skim(text); !cmp.Equal(got, want) {
 			t.Errorf("%q is read as %q, want %q", text, got, want)
@@ -150,7 +157,7 @@ func FuzzParse(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if !cmp.Equal(env, skimmed) {
+		if !strings.ContainsAny(textfile.Decode(text), `#\`) && !cmp.Equal(env, skimmed) {
 			t.Errorf("%q is read as %q, but skimmed as %q", text, env, skimmed)
 		}
 		if again, _, err := Parse(Format(env)); err != nil || !cmp.Equal(env, again) {
