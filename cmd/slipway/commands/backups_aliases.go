@@ -17,9 +17,9 @@ func (s CLI) appBackupAliases() []*cobra.Command {
 	restore := s.takesApp(s.restoreBackupCommand(wholeApp), &backup)
 	restore.Flags().StringVar(&backup, "backup", "", "ID or name of the backup (default: the newest one)")
 	return []*cobra.Command{
-		alias("backups create", "backup [APP]", 0, 1, create),
-		alias("backups", "backups [APP]", 0, 1, list),
-		alias("backups restore --all", "restore [APP]", 0, 1, restore),
+		alias("backups create", " -a shop", "backup [APP]", 0, 1, create),
+		alias("backups", " -a shop", "backups [APP]", 0, 1, list),
+		alias("backups restore --all", " before-import -a shop", "restore [APP]", 0, 1, restore),
 	}
 }
 
@@ -29,9 +29,9 @@ func (s CLI) databaseBackupAliases() []*cobra.Command {
 		s.listBackupsCommand(oneDatabase), s.removeBackupCommand(oneDatabase), s.getBackupCommand(), s.tryBackupCommand(),
 	)
 	return []*cobra.Command{
-		alias("backups create", "backup RESOURCE", 1, 1, s.createBackupCommand(oneDatabase)),
-		alias("backups", "backups", 0, 0, list),
-		alias("backups restore", "restore RESOURCE [BACKUP]", 1, 2, s.restoreBackupCommand(oneDatabase)),
+		alias("backups create", " database", "backup RESOURCE", 1, 1, s.createBackupCommand(oneDatabase)),
+		alias("backups", "", "backups", 0, 0, list),
+		alias("backups restore", " database", "restore RESOURCE [BACKUP]", 1, 2, s.restoreBackupCommand(oneDatabase)),
 	}
 }
 
@@ -39,21 +39,25 @@ func (s CLI) volumeBackupAliases() []*cobra.Command {
 	list := s.listBackupsCommand(serviceVolumes)
 	list.AddCommand(s.listBackupsCommand(serviceVolumes), s.removeBackupCommand(serviceVolumes))
 	return []*cobra.Command{
-		alias("backups create", "backup [SERVICE|ID]", 0, 1, s.createBackupCommand(serviceVolumes)),
-		alias("backups", "backups", 0, 0, list),
-		alias("backups restore", "restore SERVICE|ID [BACKUP|PROCESS]", 1, 2, s.restoreBackupCommand(serviceVolumes)),
-		alias("backups undo", "revert SERVICE|RESOURCE|ID...", 1, -1, s.undoCommand(serviceVolumes)),
+		alias("backups create", " web", "backup [SERVICE|ID]", 0, 1, s.createBackupCommand(serviceVolumes)),
+		alias("backups", "", "backups", 0, 0, list),
+		alias("backups restore", " web --from staging", "restore SERVICE|ID [BACKUP|PROCESS]", 1, 2,
+			s.restoreBackupCommand(serviceVolumes)),
+		alias("backups undo", " web", "revert SERVICE|RESOURCE|ID...", 1, -1, s.undoCommand(serviceVolumes)),
 	}
 }
 
-// alias makes c a hidden name of a listed command, with its own usage line and number of arguments.
-func alias(listed, use string, least, most int, c *cobra.Command) *cobra.Command {
+// alias makes c a hidden name of a listed command, with its own usage line and number of arguments. example has the
+// arguments with which the listed command acts on the same kind of data.
+func alias(listed, example, use string, least, most int, c *cobra.Command) *cobra.Command {
 	c.Use, c.Args = use, shell.Between(least, most)
 	if most == 0 {
 		c.Args = shell.NoArgs
 	}
 	c.Long = "This is another name for `slipway " + listed + "`.\n" +
-		"It takes only the arguments and flags that this page shows."
+		"It takes only the arguments and flags that this page shows. The example does\n" +
+		"the same with the listed name."
+	c.Example = "  slipway " + listed + example
 	return shell.SameAs(listed, c)
 }
 
