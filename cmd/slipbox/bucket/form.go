@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/gofiber/fiber/v3"
+	"github.com/versity/versitygw/s3api/utils"
 	"github.com/versity/versitygw/s3err"
 )
 
@@ -62,7 +63,12 @@ func readForm(ctx fiber.Ctx) (*multipart.Form, error) {
 	if ctx.Get(fiber.HeaderContentEncoding) != "" {
 		return nil, badForm("the request has a Content-Encoding header. Send that as a field of the form")
 	}
-	body := ctx.Request().BodyStream()
+	// The library follows the original body through this reader, and reads the rewritten one once the key is gone.
+	body, ok := utils.ContextKeyBodyStream.Get(ctx).(io.Reader)
+	if !ok {
+		return nil, s3err.GetAPIError(s3err.ErrMalformedPOSTRequest)
+	}
+	utils.ContextKeyBodyStream.Delete(ctx)
 	form, err := multipart.NewReader(body, boundaryOf(ctx)).ReadForm(0)
 	if _, onDisk := errors.AsType[*fs.PathError](err); onDisk {
 		return nil, forClient(err)
@@ -84,6 +90,11 @@ func (f front) rewriteForm(ctx fiber.Ctx, values map[string][]string, file formF
 	}
 	if err := f.keys.acceptForm(fields); err != nil {
 		return err
+	}
+	if key := fields["key"]; key != "" {
+		if err := checkKey(key); err != nil { // the library refuses some without a reason
+			return err
+		}
 	}
 	options := maps.Clone(fields)
 	options[aclHeader] = cmp.Or(fields["acl"], fields[aclHeader])

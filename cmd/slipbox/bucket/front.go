@@ -22,7 +22,6 @@ type front struct {
 
 // handle is a middleware.
 func (f front) handle(ctx fiber.Ctx) error {
-	defer finishChunks(ctx)()
 	if header := &ctx.Request().Header; header.IsPut() || header.IsPost() {
 		if !f.uploads.TryAcquire(1) {
 			return refuse(ctx, s3err.GetAPIError(s3err.ErrSlowDown))
@@ -65,6 +64,9 @@ func (f front) prepare(ctx fiber.Ctx, bucket, key string) (err error) {
 		return err
 	}
 	if err := checkOperation(ctx); err != nil {
+		return err
+	}
+	if err := checkKey(key); err != nil && ctx.Method() == http.MethodPut { // the library refuses some without a reason
 		return err
 	}
 	return f.rules.apply(ctx, amzHeaders(ctx))

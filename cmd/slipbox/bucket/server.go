@@ -15,13 +15,11 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"reflect"
 	"runtime/debug"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
-	"github.com/gofiber/fiber/v3"
 	"github.com/versity/versitygw/auth"
 	"github.com/versity/versitygw/backend/posix"
 	"github.com/versity/versitygw/s3api"
@@ -99,20 +97,10 @@ func openStore(dir, name string) (store, error) {
 
 func newServer(f front) (*s3api.S3ApiServer, error) {
 	root := middlewares.RootUserConfig{Access: rand.Text(), Secret: rand.Text()} // unused, because it cannot be rotated
-	server, err := s3api.New(f.store, root, api.BucketRegion, f.keys, nil, nil, nil, nil,
+	return s3api.New(f.store, root, api.BucketRegion, f.keys, nil, nil, nil, nil,
 		s3api.WithQuiet(), s3api.WithKeepAlive(), s3api.WithHealth("/health"), s3api.WithMpMaxParts(partsMax),
 		s3api.WithConcurrencyLimiter(2*requestsMax, requestsMax), s3api.WithMiddleware("/", f.handle),
 		s3api.WithCORSAllowOrigin("*")) // a signature gives the right, and no cookie does
-	if err != nil {
-		return nil, err
-	}
-	// The HTTP server would hold 16 MiB of each unfinished form in memory, and the library has no option for that.
-	app := reflect.ValueOf(server).Elem().FieldByName("app")
-	if !app.IsValid() || app.Type() != reflect.TypeFor[*fiber.App]() {
-		return nil, errors.New("this version of versitygw keeps its HTTP server elsewhere; update bucket.newServer")
-	}
-	(*fiber.App)(app.UnsafePointer()).Server().DisablePreParseMultipartForm = true
-	return server, nil
 }
 
 // ensureBucket creates the bucket at the first start.
