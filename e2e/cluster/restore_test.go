@@ -128,7 +128,7 @@ func (r *rack) nodeNamed(name string) *rig.Part {
 }
 
 // remedy finds the commands in the output of `slipway status` that change something.
-var remedy = regexp.MustCompile(`(?m)^  next: (slipway (nodes remove|resources restore|volumes give-up) .*)$`)
+var remedy = regexp.MustCompile(`(?m)^  next: (slipway (nodes remove|backups restore|volumes give-up) .*)$`)
 
 // follow types the commands that `slipway status` prints, as long as it prints any, and returns them.
 func (r *rack) follow(awaited string) (typed []string) {

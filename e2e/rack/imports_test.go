@@ -66,7 +66,7 @@ func (w *writers) inPlace(imports func()) {
 // undo runs the command that a failed import has named.
 func (w *writers) undo(said string) {
 	w.T.Helper()
-	m := regexp.MustCompile(`run: slipway (resources restore .*?)(?: "(.*)")?\n`).FindStringSubmatch(said)
+	m := regexp.MustCompile(`run: slipway (backups restore .*?)(?: "(.*)")?\n`).FindStringSubmatch(said)
 	if m == nil {
 		w.T.Fatalf("the import names no way back:\n%s", said)
 	}

@@ -268,7 +268,7 @@ func aFailedMigrationIsUndone(t *testing.T, r *rack) {
 	r.mustDeployText(app, fmt.Sprintf(manifest, "test -e /data/schema || echo 1 > /data/schema; "+
 		"grep -q 1 /data/schema || { echo data is of a newer version; exit 1; }; exec httpd -f -p 3000 -h /data"))
 	out, code := r.deployText(app, fmt.Sprintf(manifest, "echo 2 > /data/schema; echo second migration failed; exit 1"))
-	restore := regexp.MustCompile(`slipway (volumes restore web K\w+ -a migrates)`).FindStringSubmatch(out)
+	restore := regexp.MustCompile(`slipway (backups restore web K\w+ -a migrates)`).FindStringSubmatch(out)
 	if t.Log(out); code != 10 || restore == nil || strings.Contains(out, "is active again") {
 		t.Fatalf("deploy: exit %d", code)
 	}

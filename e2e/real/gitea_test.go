@@ -62,7 +62,7 @@ func TestGiteaWithoutVolumes(t *testing.T) {
 	forge.write(".env", "ROUND=2")
 	receipt := forge.typed("deploy", forge.dir, "--update-env")
 	t.Log(receipt)
-	advice := regexp.MustCompile(`(?s)(volumes: \[.*?\]).*slipway (volumes restore server \w+)`).FindStringSubmatch(receipt)
+	advice := regexp.MustCompile(`(?s)(volumes: \[.*?\]).*slipway (backups restore server \w+)`).FindStringSubmatch(receipt)
 	if lost, err := forge.another().try("/skipper"); advice == nil || err != nil || lost.status != http.StatusNotFound {
 		t.Fatalf("the receipt must advise, and the user be gone: %v, %s", err, lost)
 	}
