@@ -46,7 +46,7 @@ func (r *rack) backUpRack() (restore func(meanwhile func())) {
 // The rack does not do that itself, because the node of one copy is away.
 func (r *rack) goesOnWithTheNewest(generation int32, away *rig.Part) {
 	r.T.Helper()
-	advice := fmt.Sprintf("volumes revert database --generation %d -a %s", generation, app)
+	advice := fmt.Sprintf("backups undo database --generation %d -a %s", generation, app)
 	r.T.Log(r.says("status", "outdated record of which copy of database is the primary", "next: slipway "+advice))
 	r.mentions(r.Must("resources", "info", "database", "-a", app), "not possible: ", advice)
 	for _, harm := range []string{
