@@ -35,8 +35,14 @@ type server struct {
 func start(t *testing.T, dir string, env ...string) *server {
 	t.Helper()
 	need.Time(t)
+	return startProgram(t, programs.Box(t), dir, env...)
+}
+
+// startProgram is start with a certain build of slipbox.
+func startProgram(t *testing.T, program, dir string, env ...string) *server {
+	t.Helper()
 	s := &server{t: t, addr: ports.Addr(t)}
-	s.cmd = exec.Command(programs.Box(t), "bucket", s.addr, dir)
+	s.cmd = exec.Command(program, "bucket", s.addr, dir)
 	s.cmd.Env, s.cmd.Stderr = []string{"BUCKET_USER=" + user, "BUCKET_PASSWORD=" + password}, t.Output()
 	s.cmd.Env = append(append(s.cmd.Env, "TMPDIR="+t.TempDir()), env...)
 	s.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

@@ -115,6 +115,16 @@ func (r Release) Programs(t testing.TB) (dir string) {
 	return dir
 }
 
+// Box builds the release's slipbox, and returns its path. That takes minutes.
+func (r Release) Box(t testing.TB) string {
+	t.Helper()
+	dir := t.TempDir()
+	if err := buildIn(r.Tree(t), dir, "-trimpath", "slipway/cmd/slipbox"); err != nil {
+		t.Fatal(err)
+	}
+	return filepath.Join(dir, "slipbox")
+}
+
 // OfRacks returns the programs for the racks of tests: those of Need, or those of the commit in SLIPWAY_BESIDE. With
 // that, make bench measures two versions in turns.
 func OfRacks(t testing.TB) (dir string) {
