@@ -18,6 +18,7 @@ var dropped = []string{
 	"go.opentelemetry.io/contrib/exporters", "go.opentelemetry.io/contrib/bridges",
 	"go.opentelemetry.io/otel/exporters/otlp/otlplog", "go.opentelemetry.io/otel/exporters/prometheus",
 	"github.com/bodgit/tsig", "github.com/jcmturner",
+	"github.com/sigstore/rekor", "github.com/go-openapi",
 }
 
 // compiled lists the packages of other modules that some of ours need: the stand-ins, and the real ones.
