@@ -20,6 +20,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/registry"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
 
 	"slipway/agent"
 	"slipway/agent/build"
@@ -43,7 +44,10 @@ type fakeServer struct {
 }
 
 // Register implements pb.AgentsServer.
-func (o *fakeServer) Register(_ context.Context, r *pb.RegisterRequest) (*pb.RegisterReply, error) {
+func (o *fakeServer) Register(ctx context.Context, r *pb.RegisterRequest) (*pb.RegisterReply, error) {
+	if err := grpc.SetHeader(ctx, metadata.Pairs(pb.LevelKey, api.CurrentLevel.String())); err != nil {
+		return nil, err
+	}
 	node, err := pb.Unmarshal[api.Node](r.Node)
 	o.mu.Lock()
 	defer o.mu.Unlock()

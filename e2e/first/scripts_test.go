@@ -44,7 +44,7 @@ func imaginary(t *testing.T) *clone {
 	c.standIn("slipway", `case $3 in
 		deploy) exec slipway-deploy ;;
 		status) cat troubles ;;
-		services) grep -q deploy steps && echo '[{"url": "https://hello.example"}]' ;;
+		ps) grep -q deploy steps && echo '[{"url": "https://hello.example"}]' ;;
 		esac`)
 	c.standIn("slipway-deploy", "echo deploy >>steps")
 	c.write("bin/slipway", "#!/bin/sh\nexec path/slipway \"$@\"\n")
