@@ -64,7 +64,7 @@ func TestAnOutdatedAgentKeepsItsContainers(t *testing.T) {
 	if now := r.pidsOf(r.copiesOf("shop")); !slices.Equal(now, before) {
 		t.Errorf("after the upgrade, the pids are %v, and were %v", now, before)
 	}
-	r.Must("exec", string(one.ID), "-a", "shop", "--", "true")
+	r.Must("exec", string(one.ID), "-a", "shop", "--", "/testapp", "env", "PORT")
 }
 
 func (r *rack) restartWith(p *rig.Part, bin string) {
