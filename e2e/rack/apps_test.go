@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/e2e/need"
+	"slipway/e2e/programs"
 )
 
 // TestOneRack runs stories that need no rack of their own, each with an app of its own.
@@ -63,7 +66,19 @@ func (r *rack) processes(app string) []api.ProcessInfo {
 // live lists the copies that run.
 func (r *rack) live(app string) (out []api.ProcessInfo) {
 	r.T.Helper()
+	if r.usesAReleasedCLI() { // the current client refuses the racks of most releases
+		if err := json.Unmarshal([]byte(r.Must("ps", "-a", app, "--json")), &out); err != nil {
+			r.T.Fatal(err)
+		}
+		return out
+	}
 	return r.list(client.ProcessFilter{App: api.AppName(app)})
+}
+
+func (r *rack) usesAReleasedCLI() bool {
+	return slices.ContainsFunc(programs.Releases(), func(release programs.Release) bool {
+		return filepath.Base(r.Tools) == release.Version
+	})
 }
 
 // list asks as "slipway ps" does, over a connection of its own, but starts no program: many tests ask all the time.
