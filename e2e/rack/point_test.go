@@ -49,6 +49,13 @@ func (a withArchive) deploy(manifest string) {
 
 func (a withArchive) archive() api.Archive {
 	a.T.Helper()
+	if a.usesAReleasedCLI() { // the current client refuses the racks of most releases
+		info := struct{ Archive api.Archive }{}
+		if err := json.Unmarshal([]byte(a.Must("resources", "info", "database", "-a", a.app, "--json")), &info); err != nil {
+			a.T.Fatal(err)
+		}
+		return info.Archive
+	}
 	got, err := a.Client.Archive(a.T.Context(), api.AppName(a.app), "database")
 	if err != nil {
 		a.T.Fatal(err)
