@@ -2788,7 +2788,7 @@ type BeginRestoreRequest struct {
 	Volume        string                 `protobuf:"bytes,4,opt,name=volume,proto3" json:"volume,omitempty"`     // or the record of the volumes that it is of; with neither, it is one of the whole app
 	From          string                 `protobuf:"bytes,5,opt,name=from,proto3" json:"from,omitempty"`         // these two are as in RestoreVolumeRequest
 	Path          string                 `protobuf:"bytes,6,opt,name=path,proto3" json:"path,omitempty"`
-	Save          bool                   `protobuf:"varint,7,opt,name=save,proto3" json:"save,omitempty"` // back up the current data first; recommended, and not the default
+	Save          bool                   `protobuf:"varint,7,opt,name=save,proto3" json:"save,omitempty"` // back up the current data first; the default in the HTTP API
 	RequestId     string                 `protobuf:"bytes,8,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	Process       string                 `protobuf:"bytes,9,opt,name=process,proto3" json:"process,omitempty"` // in place of a backup: the process that has left a stray, which goes to path
 	Stray         string                 `protobuf:"bytes,10,opt,name=stray,proto3" json:"stray,omitempty"`    // where the process had it

@@ -180,6 +180,9 @@ func (x *exchange) readRequest(ctx context.Context) (proto.Message, error) {
 		open := &pb.Open{}
 		fields, f.Kind = open, &pb.Frame_Open{Open: open}
 	}
+	if restore, ok := request.(*pb.BeginRestoreRequest); ok {
+		restore.Save = true // unless the body says otherwise
+	}
 	if err := decodeRequest(body, fields.ProtoReflect()); err != nil {
 		return nil, err
 	}

@@ -42,7 +42,10 @@ var handlers = []calls.Handler{
 	calls.ListDomains.Handle(func(context.Context, *pb.AppRequest) ([]api.Domain, error) {
 		return []api.Domain{{Host: "b.test"}, {Host: "a.test"}, {Host: "b.test"}}, nil
 	}),
-	calls.BeginRestore.Handle(func(context.Context, *pb.BeginRestoreRequest) (*api.Operation, error) {
+	calls.BeginRestore.Handle(func(_ context.Context, r *pb.BeginRestoreRequest) (*api.Operation, error) {
+		if r.GetSave() {
+			return &api.Operation{Message: "saved first"}, nil
+		}
 		return &api.Operation{}, nil
 	}),
 	calls.Events.Handle(func(r *pb.EventsRequest, s grpc.ServerStreamingServer[pb.Document]) error {
@@ -239,11 +242,22 @@ func TestRiskyDefaultsStillWorkAndWarn(t *testing.T) {
 	}{
 		{"SetEnv", `{"replace": true}`, true},
 		{"SetEnv", `{"replace": true, "set": {"A": "1"}}`, false},
-		{"BeginRestore", `{}`, true},
-		{"BeginRestore", `{"save": true}`, false},
+		{"BeginRestore", `{}`, false},
 	} {
 		if w := s.record(c.call, c.body); w.Code != http.StatusOK || (w.Header().Get(warningHeader) != "") != c.warns {
 			t.Errorf("%s %s: %d %v", c.call, c.body, w.Code, w.Header())
+		}
+	}
+}
+
+func TestARestoreBacksUpTheCurrentDataByDefault(t *testing.T) {
+	s := serve(t)
+	for body, saves := range map[string]bool{
+		``: true, `{"path": "/data/a"}`: true, `{"save": null}`: true, `{"save": true}`: true, `{"save": false}`: false,
+	} {
+		w := s.record("BeginRestore", body)
+		if w.Code != http.StatusOK || strings.Contains(w.Body.String(), "saved first") != saves {
+			t.Errorf("%s: %d %s", body, w.Code, w.Body)
 		}
 	}
 }
