@@ -17,8 +17,8 @@ func (l *loader) checkDomains(m *Manifest) {
 		for _, domain := range s.Spec.Domains {
 			if owner, taken := owners[domain]; taken {
 				at := s.node.Get("domain")
-				l.Warn(at, "service %s: a domain in %s also belongs to service %s; only one of them gets the requests", s.Spec.Name,
-					tree.Quote(tree.Written(at)), owner)
+				l.Warn(at, "service %s: a domain in %s also belongs to service %s; give it to only one of them", s.Spec.Name,
+					tree.Quote(tree.Written(at)), owner).Slip = owner != s.Spec.Name
 			}
 			owners[domain] = s.Spec.Name
 		}

@@ -216,8 +216,10 @@ func (l *loader) reportGaps(n *tree.Node) {
 		case l.Full() || l.values.reported[at]:
 		case !values.EnvName(gap.Name):
 			l.values.reported[at] = true
-			l.Warn(n, "%s: %s is empty, because it is neither a name nor one with :-, -, :?, ?, :+ or +", n.Path,
-				tree.Quote("${"+gap.Name+"}")).Hint("to leave it to a shell or to the program, begin it with $${")
+			w := l.Warn(n, "%s: %s is neither a name nor one with :-, -, :?, ?, :+ or +", n.Path,
+				tree.Quote("${"+gap.Name+"}"))
+			w.Hint("to leave it to a shell or to the program, begin it with $${")
+			w.Slip = true
 		default:
 			l.values.reported[at] = true
 			why := l.whyEmpty(n, gap.Name)
@@ -249,7 +251,13 @@ func (l *loader) whyEmpty(n *tree.Node, name string) string {
 // composeEscape matches $$NAME.
 var composeEscape = pattern.New(`\$\$([A-Za-z_]\w{0,63})`)
 
-// checkDollars warns about $$NAME in the commands of a service.
+var (
+	variableName = pattern.New(`^[A-Z][A-Z0-9_]{2,}$`)
+	closingQuote = pattern.New(`\$\$(?:[^\w{(]|$)`) // as in SQL: DO $$BEGIN ... END$$
+)
+
+// checkDollars reports $$NAME in the commands of a service. A name in capitals refuses new builds, because it was meant
+// as a variable. Other text may be part of a password or of SQL, and a converted Compose file is unescaped already.
 func (l *loader) checkDollars(service *tree.Node) {
 	for _, command := range []*tree.Node{
 		service.Get("command"), service.Get("entrypoint"), service.Get("health", "command"),
@@ -258,7 +266,8 @@ func (l *loader) checkDollars(service *tree.Node) {
 		if m := composeEscape.FindStringSubmatch(tree.Written(command)); m != nil {
 			w := l.Warn(command, "%s: %s stays as it is, and a shell reads $$ as the number of its process", command.Path, m[0])
 			w.Hint("write $" + m[1] + "; only Compose needs two")
-			w.Lost = true
+			w.Lost, w.Slip = true, variableName.MatchString(m[1]) && service.Get("docker") == nil &&
+				!closingQuote.MatchString(tree.Written(command))
 		}
 	}
 }

@@ -170,7 +170,7 @@ func TestWarnings(t *testing.T) {
 		{"float", "resources: {db: {type: postgres, options: {version: 9.10}}}", `line 1: resources.db.options.version is read as the text "9.10"; YAML 1.1, and so Convox, reads "9.1": write it in quotes`},
 		{"image", "services: {web: {image: y}}", `line 1: services.web.image is read as the text "y"; YAML 1.1, and so Convox, reads "true": write it in quotes`},
 		{"missing", "services: {web: {command: run ${NOPE}}}", `line 1: services.web.command: ${NOPE} is empty, the environment has no NOPE`},
-		{"operator", "services:\n  web:\n    command: run ${NOPE%x}", `line 3: services.web.command: "${NOPE%x}" is empty, because it is neither a name nor one with :-, -, :?, ?, :+ or +; to leave it to a shell or to the program, begin it with $${`},
+		{"operator", "services:\n  web:\n    command: run ${NOPE%x}", `line 3: services.web.command: "${NOPE%x}" is neither a name nor one with :-, -, :?, ?, :+ or +; to leave it to a shell or to the program, begin it with $${`},
 		{"unencrypted", "services:\n  web:\n    build: {args: [TOKEN=${HOST}]}", `line 3: services.web.build.args[0]: holds a value of the environment and is stored unencrypted; only environment and command are encrypted`},
 	}
 	for _, tt := range tests {

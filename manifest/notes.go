@@ -41,8 +41,8 @@ func (m *Manifest) Lost() (notes []string) {
 	return notes
 }
 
-// CheckSlips returns a *Problems if keys or types are slips of the pen, such as "intenal". Load only warns of them,
-// so that the releases which have one go on. A new build is refused.
+// CheckSlips returns a *Problems if the manifest has mistakes that leave its meaning open, such as the key "intenal".
+// Load only warns of them, so that the releases which have one go on. A new build is refused.
 func (m *Manifest) CheckSlips() error {
 	slips := &Problems{}
 	for _, w := range m.Warnings {

@@ -17,15 +17,15 @@ const (
 	copiesMost    = 5
 )
 
-// copies returns how many copies a resource has; 0 for one. What is wrong with these options only warns, because they
-// had no effect in earlier versions.
+// copies returns how many copies a resource has; 0 for one. Invalid values refuse only new builds, because these
+// options had no effect in earlier versions.
 func (l *loader) copies(r *Resource) (n int) {
 	called, at := tree.Short(string(r.Name)), r.node.Get("options", "durable")
 	note := func(format string, args ...any) { l.Warn(at, format, args...).Lost = true }
 	if text := r.Options["durable"]; text != "" {
 		durable, ok := values.ParseFlag(text)
 		if !ok {
-			note("resource %s: durable must be true or false; it runs without standbys", called)
+			l.Warn(at, "resource %s: durable must be true or false", called).Refuse()
 		}
 		if durable {
 			n = copiesDurable
@@ -36,7 +36,7 @@ func (l *loader) copies(r *Resource) (n int) {
 		if asked, err := strconv.Atoi(text); err == nil && asked >= 1 && asked <= copiesMost {
 			n = asked
 		} else {
-			note("resource %s: copies must be from 1 to %d; it gets %d", called, copiesMost, max(1, n))
+			l.Warn(at, "resource %s: copies must be from 1 to %d", called, copiesMost).Refuse()
 		}
 	}
 	switch {

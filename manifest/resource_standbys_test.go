@@ -18,7 +18,7 @@ func TestCopies(t *testing.T) {
 		{"postgres, options: {durable: true}", 3, ""},
 		{"postgis, options: {durable: yes, copies: 4}", 4, ""},
 		{"postgres, options: {copies: 2}", 2, "commits are on one disk only"},
-		{"postgres, options: {durable: true, copies: 9}", 3, "from 1 to 5; it gets 3"},
+		{"postgres, options: {durable: true, copies: 9}", 3, "copies must be from 1 to 5"},
 		{"postgres, options: {durable: maybe}", 0, "true or false"},
 		{"mysql, options: {durable: true}", 0, "only postgres and postgis have standbys"},
 	} {

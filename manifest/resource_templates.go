@@ -161,7 +161,7 @@ func (l *loader) checkOptions(r *Resource) {
 		}
 		if found := api.Nearest(f.Name, optionsOf(r.Kind())); r.Service != nil && found != "" {
 			l.Warn(f.Value, "resource %s has the unknown option %s; did you mean %q?", tree.Short(string(r.Name)), tree.Short(f.Name),
-				found)
+				found).Slip = api.Slip(f.Name, optionsOf(r.Kind())) != ""
 		}
 		if !r.Given {
 			l.NotActing(f.Value.Path)

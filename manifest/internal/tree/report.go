@@ -30,12 +30,15 @@ type Finding struct {
 	Path, Message, Advice string
 	// Lost means that a part of the manifest has no effect.
 	Lost bool
-	// Slip means that it is about a slip of the pen, for which new builds are refused.
+	// Slip means that it is about a mistake such as a typo, for which new builds are refused.
 	Slip bool
 }
 
 // Hint says what to do about it.
 func (f *Finding) Hint(next string) { f.Advice = next }
+
+// Refuse makes a warning refuse new builds. Releases that already have the mistake still load, and report it.
+func (f *Finding) Refuse() { f.Lost, f.Slip = true, true }
 
 // Problem records that the value at n makes the manifest invalid. Callers can add a hint to the result.
 func (r *Report) Problem(n *Node, format string, args ...any) *Finding {
