@@ -229,7 +229,7 @@ php_value output_buffering 4096
 </FilesMatch>
 EOF
 RUN a2enmod rewrite headers
-%s`, p.version(), p.extensions(), root, fallback, p.build())
+%s`, p.version(), p.extensions(), root, fallback, p.withoutYiiDebug()+p.build())
 	p.listen(phpPort, "Apache in the image")
 	return nil
 }

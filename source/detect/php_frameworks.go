@@ -68,12 +68,28 @@ func (p *php) codeIgniter() {
 	}
 }
 
-// yii runs the migrations, and warns of the pages for developers, which every new app has.
+// yii runs the migrations, and warns if the app's own image shows the error pages for developers.
 func (p *php) yii() {
 	if p.which("migrations/m*.php") != "" {
 		p.migrate("php yii migrate --interactive=0", "migrations")
 	}
-	if index := path.Join(p.public, "index.php"); strings.Contains(p.code(index), "define('YII_DEBUG', true)") {
-		p.doubt("%s shows errors with their source to every visitor: set YII_DEBUG to false there", index)
+	if p.own != nil && p.hasYiiDebug() {
+		p.doubt("%s/index.php shows errors with their source to every visitor: set YII_DEBUG to false there", p.public)
 	}
+}
+
+// hasYiiDebug reports whether the app turns on Yii's debug mode, as every new one does.
+func (p *php) hasYiiDebug() bool {
+	return strings.Contains(p.code(path.Join(p.public, "index.php")), "define('YII_DEBUG', true)")
+}
+
+// withoutYiiDebug returns the step that turns off the debug mode. PHP keeps the first definition of a constant.
+func (p *php) withoutYiiDebug() string {
+	if !p.hasYiiDebug() {
+		return ""
+	}
+	p.decide("YII_DEBUG is off", path.Join(p.public, "index.php"))
+	return `RUN echo "<?php define('YII_DEBUG', false);" > /usr/local/etc/php/yii.php && \
+    echo "auto_prepend_file=/usr/local/etc/php/yii.php" > /usr/local/etc/php/conf.d/yii.ini
+`
 }

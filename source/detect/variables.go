@@ -87,9 +87,7 @@ func (l *detector) fillVariables() {
 	for _, name := range sorted(l.uses) {
 		u := l.uses[name]
 		l.fillStage(name, u)
-		if _, known := l.env[name]; !known && matches(`(?:ADMIN|SUPERUSER)\w*_PASS(?:WORD)?$`, name) && u.fallback != "" {
-			l.check("%s has a default for %s, so its readers can log in: set another with slipway env set", u.from, name)
-		}
+		l.replaceAdminPassword(name, u)
 		if value := platformAddresses[name]; value != "" && !l.pages {
 			l.set(name, value, u.from)
 		}
@@ -121,6 +119,20 @@ func (l *detector) fillVariables() {
 	if len(open) > 0 {
 		l.check("the source reads these variables; if the app needs any that are not set, set them with slipway env set: %s",
 			strings.Join(open, ", "))
+	}
+}
+
+// isAdminPassword reports whether a variable is the password of the app's admin, and has a default in the source.
+func isAdminPassword(name string, u *use) bool {
+	return u.fallback != "" && matches(`(?:ADMIN|SUPERUSER)\w*_PASS(?:WORD)?$`, name)
+}
+
+// replaceAdminPassword generates a password in place of a default that everyone who reads the source knows.
+func (l *detector) replaceAdminPassword(name string, u *use) {
+	const length = 24
+	if isAdminPassword(name, u) && !l.pages && !l.isPublic(name) &&
+		l.connection(name, u.fallback) == "" && (l.own == nil || l.own.env[name] == "") {
+		l.generate(name, length, u.from+" has a default for it; to log in, run: slipway env get "+name)
 	}
 }
 

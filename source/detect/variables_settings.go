@@ -98,8 +98,8 @@ func mayReadVariable(line string) bool {
 func (l *detector) readKnown(file, text string) {
 	before := maps.Clone(l.uses)
 	l.readFile(file, text)
-	maps.DeleteFunc(l.uses, func(name string, _ *use) bool {
-		known := name == "PORT" || l.isPublic(name) || platformAddresses[name] != "" ||
+	maps.DeleteFunc(l.uses, func(name string, u *use) bool {
+		known := name == "PORT" || l.isPublic(name) || platformAddresses[name] != "" || isAdminPassword(name, u) ||
 			matches(portVariable+"|"+ownSecret+"|"+databasePart, name)
 		return before[name] == nil && !known
 	})
