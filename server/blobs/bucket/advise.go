@@ -84,20 +84,21 @@ func days(n int) string {
 	return fmt.Sprintf("%d days", n)
 }
 
-// lifecycleNotes names the lifecycle rules that a bucket lacks, and those that harm backups. A rule with a filter does
-// not count, because it may cover other files than the rack's.
+// coversBucket reports whether a lifecycle rule applies to all files. One with a filter may cover other files than the
+// rack's.
+func coversBucket(r lifecycle.Rule) bool {
+	return r.Status == "Enabled" && r.Prefix == "" && r.RuleFilter.IsNull()
+}
+
+// lifecycleNotes names the lifecycle rules that a bucket lacks.
 func lifecycleNotes(rules []lifecycle.Rule, versions bool) (notes []string) {
 	var aborts, expires bool
 	for _, r := range rules {
-		if r.Status != "Enabled" || r.Prefix != "" || !r.RuleFilter.IsNull() {
+		if !coversBucket(r) {
 			continue
 		}
 		aborts = aborts || !r.AbortIncompleteMultipartUpload.IsDaysNull()
 		expires = expires || !r.NoncurrentVersionExpiration.IsDaysNull()
-		if !r.Expiration.IsDaysNull() || !r.Expiration.IsDateNull() {
-			notes = append(notes, fmt.Sprintf("lifecycle rule %.64q deletes current files, which backups may still need; "+
-				"let it expire only noncurrent versions", r.ID))
-		}
 	}
 	if versions && !expires {
 		notes = append(notes, "the bucket keeps versions, so deleted files are billed forever; add a lifecycle rule "+

@@ -24,7 +24,8 @@ type rights struct {
 }
 
 // Check writes a file, reads it back, lists it and removes it. A key that may not delete passes. In a bucket with
-// versions, Check also tries what the key may do with the file's version. Advise reports both.
+// versions, Check also tries what the key may do with the file's version. Advise reports both. A bucket that
+// deletes current files by itself fails.
 func (b *Client) Check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, b.check,
 		api.Errorf(api.CodeUnavailable, "%s does not answer within %s", b.at.Endpoint, b.check))
@@ -46,7 +47,25 @@ func (b *Client) Check(ctx context.Context) error {
 	if failed := IgnoreDenied(b.Remove(ctx, name)); err == nil {
 		err = failed
 	}
-	return cause(ctx, err)
+	if err != nil {
+		return cause(ctx, err)
+	}
+	return b.checkLifecycle(ctx)
+}
+
+// checkLifecycle refuses a rule that expires current files, because even the newest backup needs old files.
+func (b *Client) checkLifecycle(ctx context.Context) error {
+	config, err := b.client.GetBucketLifecycle(ctx, b.at.Bucket)
+	if err != nil || config == nil {
+		return nil // the bucket has no rules, or the key may not read them
+	}
+	for _, r := range config.Rules {
+		if coversBucket(r) && (!r.Expiration.IsDaysNull() || !r.Expiration.IsDateNull()) {
+			return api.Errorf(api.CodeConflict, "bucket %s: lifecycle rule %.64q deletes current files, which backups "+
+				"still need; let it expire only noncurrent versions", b.at.URL(), r.ID)
+		}
+	}
+	return nil
 }
 
 // readCheck reads a version of the file of a check.

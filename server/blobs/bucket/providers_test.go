@@ -79,17 +79,35 @@ func TestLifecycleNotes(t *testing.T) {
 		change func(*lifecycle.Rule)
 		want   []string
 	}{
-		"good":       {func(*lifecycle.Rule) {}, nil},
-		"disabled":   {func(r *lifecycle.Rule) { r.Status = "Disabled" }, lacking},
-		"prefix":     {func(r *lifecycle.Rule) { r.Prefix = "logs/" }, lacking},
-		"filter":     {func(r *lifecycle.Rule) { r.RuleFilter.Prefix = "logs/" }, lacking},
-		"aborts":     {func(r *lifecycle.Rule) { r.NoncurrentVersionExpiration.NoncurrentDays = 0 }, lacking[:1]},
-		"expiration": {func(r *lifecycle.Rule) { r.Expiration.Days = 30 }, []string{"deletes current files"}},
+		"good":     {func(*lifecycle.Rule) {}, nil},
+		"disabled": {func(r *lifecycle.Rule) { r.Status = "Disabled" }, lacking},
+		"prefix":   {func(r *lifecycle.Rule) { r.Prefix = "logs/" }, lacking},
+		"filter":   {func(r *lifecycle.Rule) { r.RuleFilter.Prefix = "logs/" }, lacking},
+		"aborts":   {func(r *lifecycle.Rule) { r.NoncurrentVersionExpiration.NoncurrentDays = 0 }, lacking[:1]},
 	} {
 		rule := good
 		c.change(&rule)
 		if notes := lifecycleNotes([]lifecycle.Rule{rule}, true); !slices.EqualFunc(notes, c.want, strings.Contains) {
 			t.Errorf("%s: %q, want %q", name, notes, c.want)
+		}
+	}
+}
+
+func TestABucketThatExpiresBackupsIsRefused(t *testing.T) {
+	const enabled, month = "<Status>Enabled</Status>", "<Expiration><Days>30</Days></Expiration>"
+	for rule, refused := range map[string]bool{
+		enabled + month:                       true,
+		enabled + "<Filter></Filter>" + month: true,
+		enabled + "<Expiration><Date>2030-01-01T00:00:00Z</Date></Expiration>":                           true,
+		enabled + "<Filter><Prefix>logs/</Prefix></Filter>" + month:                                      false,
+		enabled + "<Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>": false,
+		"<Status>Disabled</Status>" + month:                                                              false,
+	} {
+		s, at := serve(t)
+		s.Set("lifecycle", "<LifecycleConfiguration><Rule><ID>tidy</ID>"+rule+"</Rule></LifecycleConfiguration>")
+		err := open(t, at, "secret").Check(t.Context())
+		if (err != nil) != refused || refused && !strings.Contains(err.Error(), `rule "tidy" deletes current files`) {
+			t.Errorf("%s: %v", rule, err)
 		}
 	}
 }
