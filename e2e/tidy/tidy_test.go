@@ -63,8 +63,10 @@ func tree(t *testing.T) []*source {
 	return out
 }
 
-var parsed = sync.OnceValues(func() ([]*source, error) {
-	root, err := filepath.Abs("../..")
+var parsed = sync.OnceValues(func() ([]*source, error) { return parse("../..") })
+
+func parse(dir string) ([]*source, error) {
+	root, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +95,7 @@ var parsed = sync.OnceValues(func() ([]*source, error) {
 		return err
 	})
 	return out, err
-})
+}
 
 func within(pkg, folder string) bool { return pkg == folder || strings.HasPrefix(pkg, folder+"/") }
 
