@@ -10,7 +10,9 @@ import (
 	"slipway/agent/health"
 	"slipway/agent/strays"
 	"slipway/api"
+	"slipway/internal/imagevolumes"
 	"slipway/internal/space"
+	"slipway/runtime"
 )
 
 const (
@@ -28,8 +30,11 @@ const (
 type strayKeeper struct {
 	store strays.Store
 	dirs  func(ctx context.Context, id api.ProcessID) (written string, image []string, err error) // may be nil
-	log   *slog.Logger
-	short atomic.Bool // a disk is nearly full
+	image func(ctx context.Context, ref string) (runtime.ImageInfo, error)
+	// volumeDir returns the directory of a volume on the node.
+	volumeDir func(*api.Assignment, api.Volume) string
+	log       *slog.Logger
+	short     atomic.Bool // a disk is nearly full
 }
 
 // concerns reports whether a process can have strays: it is a copy that has served.
@@ -43,6 +48,9 @@ func (k *strayKeeper) find(ctx context.Context, a *api.Assignment, s *api.Proces
 	var l strays.Layer
 	var err error
 	if l.Written, l.Image, err = k.dirs(ctx, a.Process); err == nil {
+		if image, err := k.image(ctx, a.Image.Ref()); err == nil { // without it, the other strays are still found
+			l.Declared = imagevolumes.Kept(image.Volumes, nil)
+		}
 		serving := s.Healthy
 		if !health.Checked(&a.Spec) {
 			serving = s.Started.Add(bootGuess)
@@ -146,6 +154,11 @@ func (f *loopState) search(ctx context.Context) {
 		f.wg.Go(func() {
 			f.strays.watch(searchCtx, a, status, func(found []api.Stray) { keepNewest(f.strayUpdates, found) })
 		})
+		if len(a.Spec.InheritedVolumes()) > 0 {
+			f.wg.Go(func() {
+				f.strays.watchUse(searchCtx, a, func(use api.VolumeUse) { keepNewest(f.useUpdates, use) })
+			})
+		}
 	case !wanted && f.unsearch != nil:
 		f.unsearch()
 		f.unsearch = nil

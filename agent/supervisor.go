@@ -149,6 +149,7 @@ type loopState struct {
 	healthUpdates chan HealthStatus
 	unsearch      context.CancelFunc // nil while nobody looks for strays
 	strayUpdates  chan []api.Stray
+	useUpdates    chan api.VolumeUse
 	wg            sync.WaitGroup
 
 	writes      writes
@@ -166,7 +167,8 @@ type loopState struct {
 func (s *supervisor) run(ctx context.Context, a *api.Assignment, l Local) (parked bool) {
 	ctx, stop := context.WithCancel(ctx)
 	f := &loopState{supervisor: s, want: a, local: l, results: make(chan actionResult, 1),
-		healthUpdates: make(chan HealthStatus, 1), strayUpdates: make(chan []api.Stray, 1)}
+		healthUpdates: make(chan HealthStatus, 1), strayUpdates: make(chan []api.Stray, 1),
+		useUpdates: make(chan api.VolumeUse, 1)}
 	defer f.wg.Wait()
 	defer f.flush()
 	defer stop()
@@ -222,6 +224,8 @@ func (f *loopState) await(ctx context.Context, wake <-chan time.Time) {
 		if f.local.Exit == nil {
 			f.local.Seen = seenWith(f.local.Seen, func(seen *api.Seen) { seen.Strays = found })
 		}
+	case use := <-f.useUpdates:
+		f.local.Seen = seenWith(f.local.Seen, func(seen *api.Seen) { seen.Inherited = use })
 	case r := <-f.results:
 		if ctx.Err() == nil { // otherwise the agent's own end has cut the action short
 			f.finish(r)

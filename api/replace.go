@@ -33,7 +33,7 @@ func (s *ServiceSpec) Limits(count int) (extra, missing int) {
 
 // WritesSharedVolume reports whether two copies on a node would write to the same directory.
 func (s *ServiceSpec) WritesSharedVolume() bool {
-	return slices.ContainsFunc(s.Volumes, func(v Volume) bool { return v.Kept() && !v.PerCopy && !v.ReadOnly })
+	return slices.ContainsFunc(s.Volumes, Volume.writtenByAll)
 }
 
 // GuardsVolume reports whether a copy must not start beside the one that it replaces, because both would write to the

@@ -33,6 +33,8 @@ type Seen struct {
 	Full *FullMemory `json:"full,omitzero" since:"14"`
 	// Conflicts are warnings about the files in its volumes that both the app and the source have changed.
 	Conflicts []string `json:"conflicts,omitempty" since:"14"`
+	// Inherited says whether it uses its inherited volumes; "" if it has none.
+	Inherited VolumeUse `json:"inherited,omitzero" since:"16"`
 }
 
 // FullMemory describes a Redis or Valkey server that has reached its memory limit and cannot evict keys.
@@ -60,7 +62,8 @@ type Holder struct {
 
 // IsZero reports whether nothing was noticed. s may be nil.
 func (s *Seen) IsZero() bool {
-	return s == nil || !s.NotHTTP && s.Web == 0 && len(s.Strays)+len(s.Conflicts) == 0 && s.Crowd == nil && s.Full == nil
+	return s == nil || !s.NotHTTP && s.Web == 0 && len(s.Strays)+len(s.Conflicts) == 0 && s.Crowd == nil && s.Full == nil &&
+		s.Inherited == ""
 }
 
 // AllStrays returns the strays. s may be nil.
@@ -77,7 +80,7 @@ const StraysKept = 24 * time.Hour
 // StraysMax limits the strays of one process.
 const StraysMax = 8
 
-// Stray is a SQLite database or a directory of uploads that no volume keeps.
+// Stray is a SQLite database, a directory of uploads or a VOLUME of the image that no volume keeps.
 type Stray struct {
 	// Path is where the process has it.
 	Path   string `json:"path,omitempty" since:"13"`
@@ -95,7 +98,7 @@ func (s Stray) String() string {
 	if s.SQLite {
 		return fmt.Sprintf("the SQLite database %s (%s)", s.Path, s.Size)
 	}
-	return fmt.Sprintf("uploads in %s (%s)", s.Path, s.Size)
+	return fmt.Sprintf("files in %s (%s)", s.Path, s.Size)
 }
 
 // StrayHome is the volume that is advised for a database which cannot have one at its place.

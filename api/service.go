@@ -69,7 +69,7 @@ type ServiceSpec struct {
 	Maximum int `json:"maximum"`
 	// Canary moves the clients share by share; nil replaces the copies only.
 	Canary *Canary `json:"canary,omitempty" since:"6"`
-	// Overlap lets the only copy start beside the one that it replaces, although both write to the same volumes.
+	// Overlap lets several copies write to the same volumes, and the only copy start beside the one that it replaces.
 	Overlap bool `json:"overlap,omitzero" since:"12"`
 	// Watch is how long a new copy must run before it is ready; 0 means the default, see Watched.
 	Watch time.Duration `json:"watch,omitzero" since:"12"`
@@ -380,6 +380,10 @@ type Volume struct {
 	Sync string `json:"sync,omitzero" since:"14"`
 	// AnyUser lets every user write to a new volume, if the image has neither files nor another owner than root there.
 	AnyUser bool `json:"any_user,omitzero" since:"15"`
+	// FromImage means that the manifest does not list it: the rack has added it for a VOLUME of the image.
+	// Inherited means that the VOLUME is not in the app's own Dockerfile, so the service may never use it.
+	FromImage bool `json:"from_image,omitzero" since:"16"`
+	Inherited bool `json:"inherited,omitzero" since:"16"`
 }
 
 // Kept reports whether the contents of the volume survive the process.
@@ -445,6 +449,10 @@ type Service struct {
 	Auto *AutoCount `json:"auto,omitempty" since:"4"`
 	// Certificate is the ID of the certificate that somebody chose for the domains; "" leaves it to the manifest.
 	Certificate string `json:"certificate,omitempty" since:"7"`
+	// SharesVolumes means that somebody has allowed several copies to write to the same volumes.
+	SharesVolumes bool `json:"shares_volumes,omitzero" since:"16"`
+	// Inherited is what its copies have reported about their inherited volumes. Once used, they stay so.
+	Inherited VolumeUse `json:"inherited,omitzero" since:"16"`
 }
 
 // AutoCount is a count that autoscaling asked for.

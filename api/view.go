@@ -87,6 +87,8 @@ type ServiceInfo struct {
 	Release ReleaseID   `json:"release"`
 	// Override is set while `slipway scale` overrides the manifest.
 	Override *ScaleOverride `json:"override,omitempty"`
+	// SharesVolumes means that `slipway scale --share-volumes` has allowed several copies to write to its volumes.
+	SharesVolumes bool `json:"shares_volumes,omitzero"`
 	// Auto is the last count that autoscaling asked for, and Min and Max are its limits. All are left out if the
 	// service is not autoscaled.
 	Auto    *AutoCount `json:"auto,omitempty"`

@@ -29,7 +29,6 @@ func (l *loader) service(f tree.Field, m *Manifest) Service {
 	s := Service{node: n, Spec: l.services.Read(f)}
 	s.Spec.Labels = labels
 	l.mounts.Volumes(&s.Spec, n)
-	l.services.CheckSharing(&s.Spec, n)
 
 	s.Command, s.Entrypoint = l.command(n.Get("command")), l.command(n.Get("entrypoint"))
 	s.Source = tree.Written(n.Get("command"))

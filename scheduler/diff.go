@@ -81,7 +81,7 @@ func compare(s State, svc *api.Service, victims map[api.ProcessID]bool) *diff {
 	for _, w := range svc.Want {
 		spec, ok := s.Spec(w.Release, svc.Key.Service)
 		d.singleton = d.singleton || ok && spec.Singleton
-		d.guarded = ok && len(svc.Want) == 1 && spec.Alone(w.Count)
+		d.guarded = ok && len(svc.Want) == 1 && svc.AsUsed(spec).Alone(w.Count)
 	}
 	return d
 }

@@ -30,7 +30,8 @@ type plan struct {
 	context    buildContext
 	dockerfile string // below context
 	target     string
-	from       string // see baseOf
+	from       string   // see baseOf
+	volumes    []string // see ownVolumes
 	args       map[string]string
 	bases      map[string]api.ServiceName // see basesOf
 }
@@ -79,7 +80,7 @@ func planBuild(source *tree, service *api.ServiceSpec, job *Job) (*plan, error) 
 	if job.Build.Options.Development && stages[developmentStage] {
 		p.target = developmentStage
 	}
-	p.from = baseOf(text, p.target, p.args)
+	p.from, p.volumes = baseOf(text, p.target, p.args), ownVolumes(text)
 	p.bases, err = basesOf(service)
 	return p, err
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/tonistiigi/fsutil"
 
 	"slipway/api"
+	"slipway/internal/imagevolumes"
 )
 
 // zstdLevel is a good compromise: the size of gzip in a tenth of the time (measured with a 134 MB image).
@@ -115,6 +116,9 @@ func solveOptions(job *Job, p *plan, contextKey string) (client.SolveOpt, error)
 	}
 	if p.target != "" {
 		attrs["target"] = p.target
+	}
+	if len(p.volumes)+len(p.bases) > 0 { // the image of another service may have the label too
+		attrs["label:"+imagevolumes.OwnLabel] = strings.Join(p.volumes, ":")
 	}
 	if job.Build.Options.NoCache {
 		attrs["no-cache"] = ""

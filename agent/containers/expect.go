@@ -115,6 +115,9 @@ func (c *Engine) Uses(a *api.Assignment, dir string) bool {
 		slices.ContainsFunc(a.Spec.Volumes, func(v api.Volume) bool { return v.Kept() && c.pathOf(a, v) == dir })
 }
 
+// VolumePath returns the directory that a process gets as a volume.
+func (c *Engine) VolumePath(a *api.Assignment, v api.Volume) string { return c.pathOf(a, v) }
+
 // pathOf returns the directory of a volume.
 func (c *Engine) pathOf(a *api.Assignment, v api.Volume) string {
 	return filepath.Join(c.volumeDir(a), filepath.Base(filepath.Clean("/"+v.Directory(cmp.Or(a.Slot, api.LentSlot)))))

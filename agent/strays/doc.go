@@ -1,6 +1,6 @@
 // Package strays keeps what a process has written outside its volumes for a day after its end.
 //
 // It reads the container's writable layer. Apps write caches and logs there all the time, so it reports only SQLite
-// databases, and files that came after the start into a directory for uploads. The rest is kept without a report, as
-// long as there is space for it.
+// databases, files in a VOLUME of the image, and files that came after the start into a directory for uploads. The rest
+// is kept without a report, as long as there is space for it.
 package strays

@@ -23,6 +23,8 @@ import (
 type Layer struct {
 	Written string
 	Image   []string
+	// Declared are the paths with data that the image declares with VOLUME, sorted.
+	Declared []string
 }
 
 // What names tell. They only decide what is reported; KeepRest keeps the other files too.
@@ -100,6 +102,8 @@ func (f *finder) file(name string, d fs.DirEntry) {
 			f.found[name] = &api.Stray{Path: "/" + name, SQLite: true, Files: 1, Size: api.Bytes(info.Size()),
 				Beside: f.inImage(path.Dir(name))}
 		}
+	case f.declaredFor(name) != "":
+		f.count(f.declaredFor(name), api.Bytes(info.Size()))
 	case !changed.Before(f.serving) && !noUpload.MatchString(d.Name()):
 		f.upload(name, api.Bytes(info.Size()))
 	}
@@ -131,7 +135,11 @@ func (f *finder) upload(name string, size api.Bytes) {
 			return
 		}
 	}
-	dir := path.Join(dirs...)
+	f.count(path.Join(dirs...), size)
+}
+
+// count counts a file for a directory that is reported.
+func (f *finder) count(dir string, size api.Bytes) {
 	if f.found[dir] == nil {
 		f.found[dir] = &api.Stray{Path: "/" + dir}
 	}

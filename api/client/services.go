@@ -103,6 +103,8 @@ type Scale struct {
 	Reset bool
 	// Min and Max are the limits of a service that is autoscaled. They end a count that was set before.
 	Min, Max *int
+	// ShareVolumes says whether several copies may write to the same volumes. The rack remembers it, even after Reset.
+	ShareVolumes *bool
 }
 
 // copies converts a number of copies so that it cannot overflow. The rack rejects invalid ones.
@@ -118,7 +120,7 @@ func (c *Client) Scale(
 	ctx context.Context, app api.AppName, service api.ServiceName, s Scale,
 ) (api.ServiceInfo, error) {
 	r := &pb.ScaleRequest{App: string(app), Service: string(service), Reset_: s.Reset, RequestId: requestID()}
-	r.Count, r.Min, r.Max = copies(s.Count), copies(s.Min), copies(s.Max)
+	r.Count, r.Min, r.Max, r.ShareVolumes = copies(s.Count), copies(s.Min), copies(s.Max), s.ShareVolumes
 	if s.CPU != nil {
 		cpu := int64(*s.CPU)
 		r.Cpu = &cpu

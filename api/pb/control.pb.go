@@ -4906,6 +4906,7 @@ type ScaleRequest struct {
 	RequestId     string                 `protobuf:"bytes,7,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	Min           *int32                 `protobuf:"varint,8,opt,name=min,proto3,oneof" json:"min,omitempty"` // the limits of autoscaling
 	Max           *int32                 `protobuf:"varint,9,opt,name=max,proto3,oneof" json:"max,omitempty"`
+	ShareVolumes  *bool                  `protobuf:"varint,10,opt,name=share_volumes,json=shareVolumes,proto3,oneof" json:"share_volumes,omitempty"` // whether several copies may write to one volume; remembered, also after a reset
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5001,6 +5002,13 @@ func (x *ScaleRequest) GetMax() int32 {
 		return *x.Max
 	}
 	return 0
+}
+
+func (x *ScaleRequest) GetShareVolumes() bool {
+	if x != nil && x.ShareVolumes != nil {
+		return *x.ShareVolumes
+	}
+	return false
 }
 
 type WhyNotRequest struct {
@@ -9893,7 +9901,7 @@ const file_control_proto_rawDesc = "" +
 	"\x12GetProposalRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x16\n" +
-	"\x06reveal\x18\x03 \x01(\bR\x06reveal\"\x99\x02\n" +
+	"\x06reveal\x18\x03 \x01(\bR\x06reveal\"\xd5\x02\n" +
 	"\fScaleRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n" +
 	"\aservice\x18\x02 \x01(\tR\aservice\x12\x19\n" +
@@ -9904,12 +9912,15 @@ const file_control_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\a \x01(\tR\trequestId\x12\x15\n" +
 	"\x03min\x18\b \x01(\x05H\x03R\x03min\x88\x01\x01\x12\x15\n" +
-	"\x03max\x18\t \x01(\x05H\x04R\x03max\x88\x01\x01B\b\n" +
+	"\x03max\x18\t \x01(\x05H\x04R\x03max\x88\x01\x01\x12(\n" +
+	"\rshare_volumes\x18\n" +
+	" \x01(\bH\x05R\fshareVolumes\x88\x01\x01B\b\n" +
 	"\x06_countB\x06\n" +
 	"\x04_cpuB\t\n" +
 	"\a_memoryB\x06\n" +
 	"\x04_minB\x06\n" +
-	"\x04_max\"O\n" +
+	"\x04_maxB\x10\n" +
+	"\x0e_share_volumes\"O\n" +
 	"\rWhyNotRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n" +
 	"\aservice\x18\x02 \x01(\tR\aservice\x12\x12\n" +

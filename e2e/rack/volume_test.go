@@ -22,7 +22,7 @@ func TestServicesWithVolumes(t *testing.T) {
 	r.BaseImages("busybox", "postgres")
 	for name, test := range map[string]func(*testing.T, *rack){
 		"database": databaseLosesNoRow, "requests": requestsWaitForTheSuccessor, "others": othersGetTheVolume,
-		"watch": lateCrashRollsBack, "image": volumesOfTheImageAreNamed, "migration": aFailedMigrationIsUndone,
+		"watch": lateCrashRollsBack, "migration": aFailedMigrationIsUndone,
 		"blue-green": blueGreenWithADatabase,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, r.on(t)) })
@@ -225,32 +225,6 @@ func lateCrashRollsBack(t *testing.T, r *rack) {
 	listening = strings.Replace(listening, "sleep 3; ", "", 1) + "    ports: [8001, 8002]\n"
 	fails(listening+"    health: {grace: 1, interval: 1}\n", "port 8002 of its ports: connection refused", "health.ports")
 	r.mustDeployText(app, listening+"    health: {ports: false}\n")
-	r.Must("apps", "delete", app, "--yes")
-}
-
-// volumesOfTheImageAreNamed: each deployment says that a VOLUME is not kept, until the manifest keeps it. A build that
-// fails has no notes about a release that never came to be.
-func volumesOfTheImageAreNamed(t *testing.T, r *rack) {
-	const app, note = "declared", `note: service web: its image has VOLUME "/data", which is not kept`
-	const timer = "timers:\n  tidy: {schedule: \"0 3 1 1 *\", service: web, command: exit 0}\n"
-	deploy := func(extra, instruction string) (string, int) {
-		src := r.source(app, 1, extra)
-		writeFile(t, src+"/Dockerfile", "FROM scratch\nCOPY testapp /testapp\n"+instruction+"\nENTRYPOINT [\"/testapp\"]\n")
-		return r.Slipway("deploy", src, "-a", app)
-	}
-	if out, code := deploy(timer, "COPY missing /missing"); code == 0 || strings.Contains(out, "timer tidy") {
-		t.Errorf("a build that fails: exit %d\n%s", code, out)
-	}
-	out, _ := deploy("", "VOLUME /data")
-	contains(t, "deploy", out, note, "is live")
-	contains(t, "env set", r.Must("env", "set", "VERSION=two", "--promote", "-a", app), note)
-	contains(t, "rollback", r.Must("releases", "rollback", "v1", "-a", app), note)
-	if out, code := deploy("    volumes: [/data]\n", "VOLUME /data"); code != 0 || strings.Contains(out, "VOLUME \"") {
-		t.Errorf("with the volume: exit %d\n%s", code, out)
-	}
-	r.Must("run", "web", "-a", app, "--", "leave", "/data/file", "kept")
-	r.Must("env", "set", "VERSION=three", "--promote", "-a", app)
-	contains(t, "the file", r.Must("run", "web", "-a", app, "--", "read", "/data/file"), "kept")
 	r.Must("apps", "delete", app, "--yes")
 }
 

@@ -117,9 +117,12 @@ func (cmd CreateDeployment) apply(c *change) *api.Error {
 	for i := range r.Services {
 		k := api.ServiceKey{App: a.Name, Service: r.Services[i].Name}
 		if _, ok := c.Service(k); !ok {
-			c.saveService(api.Service{Key: k})
+			c.saveService(c.ServiceFor(a.Name, &r.Services[i]))
 		} else {
 			c.changes.MarkService(k)
+		}
+		if cmd.AtOnce {
+			c.keepOneWriter(&d, &r.Services[i])
 		}
 	}
 	c.settleHosts(hosts, a.Name)

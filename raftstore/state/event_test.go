@@ -84,6 +84,7 @@ func byUsers() []Command {
 		MoveCanary{App: "shop", Deployment: "D1", Step: api.CanaryStep{Service: "web", Share: 5, Since: time.Unix(1, 0)}, Event: "5 %"},
 		ContinueCanary{App: "shop"},
 		SetScale{Key: key, Override: &api.ScaleOverride{Count: &count}},
+		ShareVolumes{Key: key, Allowed: true},
 		RestartService{Key: key},
 		CreateProcess{Process: api.Process{ID: "p1", App: "shop", Service: "web", Kind: api.KindRun}},
 		StopProcess{Process: "p1"},

@@ -264,6 +264,9 @@ func (o older) restoresDropNotes() bool { return o < FormatV06 }
 // Builds, deployments, proposals and jobs have no Sequence. They are ordered by their times, and then by their IDs.
 func (o older) clocksOrderRecords() bool { return o < FormatV07 }
 
+// A rollback keeps the number of copies, even if they then write to one volume without permission.
+func (o older) rollbacksKeepWriters() bool { return o < FormatV07 }
+
 // The errors that Apply stores advise commands by the names that the help no longer lists; see older_advice.go.
 func (o older) adviceHasHiddenNames() bool { return o < FormatV07 }
 

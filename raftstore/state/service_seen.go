@@ -39,6 +39,9 @@ func (c *change) noteSeen(p *api.Process, seen *api.Seen) {
 	}
 	if !seen.IsZero() {
 		s.Seen[p.ID] = seen
+		if seen.Inherited != "" && s.Inherited != api.VolumesUsed {
+			s.Inherited = seen.Inherited
+		}
 	}
 	if len(s.Seen) == 0 {
 		s.Seen = nil

@@ -101,6 +101,9 @@ func (f *Finisher) finishBuild(ctx context.Context, b *api.Build, images map[api
 	if err == nil && b.Options.Promote {
 		err = f.Releases.CheckVersions(ctx, f.Store.View(), b.App, release.Services, images)
 	}
+	if err == nil && b.Options.Promote {
+		err = releases.CheckWriters(f.Store.View(), b.App, release.Services)
+	}
 	if err == nil {
 		end := state.EndBuild{Build: b.ID, Images: images, Release: release, Base: &base.ID,
 			Deployment: f.buildDeployment(b, release)}

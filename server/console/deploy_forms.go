@@ -175,6 +175,11 @@ func askScale(l *call) (*form, error) {
 			Stored: true, Help: "For example, 0.5 or 2 cores. A whole number without a unit means thousandths of a core."},
 		field{Name: "memory", Label: "Memory per copy", Value: fmt.Sprintf("%d MiB", s.Memory/api.MiB), Required: true,
 			Stored: true, Help: "For example, 512 MiB or 2 GiB."})
+	if len(s.Volumes) > 0 && !s.SharesVolumes {
+		f.Fields = append(f.Fields, field{Name: "share", Kind: "checkbox",
+			Label: "Let several copies write to the same volumes (--share-volumes)",
+			Help:  "This is safe for uploaded files, but it corrupts a database."})
+	}
 	f.do = func() (outcome, error) {
 		change, err := l.scaleChange(s, f.Fields)
 		if err != nil || change == (client.Scale{}) {
@@ -195,6 +200,9 @@ func (l *call) scaleChange(s *api.ServiceInfo, fields []field) (change client.Sc
 	}
 	if memory/api.MiB != s.Memory/api.MiB {
 		change.Memory = &memory
+	}
+	if l.checked("share") {
+		change.ShareVolumes = new(true)
 	}
 	counts := map[string]**int{"count": &change.Count, "min": &change.Min, "max": &change.Max}
 	for _, f := range fields {

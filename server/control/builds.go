@@ -175,7 +175,7 @@ func (s *Server) checkPromotable(ctx context.Context, v *state.View, b *api.Buil
 	if err := v.CheckQuota(releases.Planned(b.App, b.Services)); err != nil {
 		return err
 	}
-	return releases.CheckPrivileges(v, b.Services)
+	return cmp.Or(releases.CheckPrivileges(v, b.Services), releases.CheckWriters(v, b.App, b.Services))
 }
 
 // ListBuilds lists the builds of an app, newest first.

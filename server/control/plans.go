@@ -61,6 +61,9 @@ func (s *Server) dryRun(ctx context.Context, v *state.View, r *pb.WhatIfRequest)
 	if err := s.releases.CheckVersions(ctx, v, name, b.Services, nil); err != nil {
 		return nil, err
 	}
+	if err := releases.CheckWriters(v, name, b.Services); err != nil {
+		return nil, err
+	}
 	next, err := s.unbuilt(v, a, *b, asked)
 	if err != nil {
 		return nil, err

@@ -33,6 +33,9 @@ func (c proposalCalls) PlanScale(v *state.View, a *api.App, p *state.Proposal) (
 		return nil, err
 	}
 	override, err := newOverride(spec, &pb.ScaleRequest{Count: new(int32(*p.Change.Count))})
+	if err == nil {
+		err = checkWriters(v, a, spec, override, nil)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -144,6 +144,9 @@ func (s *Server) deploy(
 	if err == nil {
 		err = s.releases.CheckLogins(v, release, secrets)
 	}
+	if err == nil && !cmd.AtOnce {
+		err = releases.CheckWriters(v, release.App, release.Services)
+	}
 	if err != nil {
 		return nil, err
 	}

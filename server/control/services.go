@@ -87,6 +87,9 @@ func (s *Server) Scale(ctx context.Context, r *pb.ScaleRequest) (*api.ServiceInf
 	if err != nil {
 		return nil, err
 	}
+	if onlyShares(r) {
+		return s.shareVolumes(ctx, v, a, r)
+	}
 	_, spec, err := findService(v, a, r.GetService())
 	if err != nil {
 		return nil, err
@@ -103,8 +106,13 @@ func (s *Server) Scale(ctx context.Context, r *pb.ScaleRequest) (*api.ServiceInf
 	if override != nil {
 		override.Author, override.At = req.actor, s.cfg.Now()
 	}
-	if err := checkResize(v, a, spec, override); err != nil {
+	if err := cmp.Or(checkResize(v, a, spec, override), checkWriters(v, a, spec, override, r.ShareVolumes)); err != nil {
 		return nil, err
+	}
+	if r.ShareVolumes != nil {
+		if _, err := s.propose(ctx, req, "share", state.ShareVolumes{Key: key, Allowed: r.GetShareVolumes()}); err != nil {
+			return nil, err
+		}
 	}
 	if _, err := s.propose(ctx, req, "scale", state.SetScale{Key: key, Override: override, Keep: true}); err != nil {
 		return nil, err
@@ -261,7 +269,7 @@ func serviceInfo(v *state.View, app api.AppName, r *api.Release, spec *api.Servi
 	}
 	if service, ok := v.Service(key); ok {
 		info.Override, info.Waiting = service.Override, service.Waiting
-		info.Reason = service.Reason
+		info.Reason, info.SharesVolumes = service.Reason, service.SharesVolumes
 		if follows {
 			info.Auto = service.Auto
 		}

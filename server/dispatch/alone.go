@@ -11,6 +11,6 @@ import (
 func alone(v *state.View, app *api.App, p *api.Process) bool {
 	spec, ok := v.Spec(v.TargetRelease(app), p.Service)
 	service, known := v.Service(p.Key())
-	return p.Kind == api.KindService && ok && known && spec.GuardsVolume() &&
+	return p.Kind == api.KindService && ok && known && service.AsUsed(spec).GuardsVolume() &&
 		(spec.Agent || spec.Alone(service.Scaled(spec.Scale).Count))
 }

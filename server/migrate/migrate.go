@@ -36,6 +36,7 @@ type migration struct {
 var migrations = []migration{
 	{state.FormatV05, "record which sizes are defaults", markDefaults},
 	{state.FormatV05, "take over the moves that a client was driving", takeOverMoves},
+	{state.FormatV07, "record which services share volumes between copies", recordSharedVolumes},
 }
 
 // Run applies the migrations that the rack's format allows. The leader calls it before it decides anything else, when

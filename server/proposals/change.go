@@ -62,6 +62,11 @@ func (rn *Runner) checkProposed(
 		releases.CheckPlaces(v, r, "")); err != nil {
 		return err
 	}
+	if !cmd.Deployment.AtOnce {
+		if err := releases.CheckWriters(v, a.Name, r.Services); err != nil {
+			return err
+		}
+	}
 	if cmd.Deployment.Deployment.Rehearsal != nil {
 		if err := releases.CheckRehearsable(r.Services); err != nil {
 			return err

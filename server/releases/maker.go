@@ -24,8 +24,8 @@ type Config struct {
 	AllowPrivileged bool
 	// ImageEnv returns the variables that an image in the registry sets. It may be nil.
 	ImageEnv func(ctx context.Context, repo, digest string) ([]string, error)
-	// ImageVolumes returns the paths that an image declares with VOLUME. It may be nil.
-	ImageVolumes func(ctx context.Context, image api.Image) ([]string, error)
+	// ImageVolumes returns the volumes that an image declares, sorted by path and without names. It may be nil.
+	ImageVolumes func(ctx context.Context, image api.Image) ([]api.Volume, error)
 }
 
 // Maker makes and reads releases. It is safe for concurrent use.

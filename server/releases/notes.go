@@ -1,12 +1,9 @@
 package releases
 
 import (
-	"context"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
-	"strings"
 
 	"slipway/api"
 	"slipway/manifest"
@@ -30,8 +27,8 @@ func (mk *Maker) Notes(r *api.Release) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return slices.Concat(read.Notes, planNotes(v, r), upgradeNotes(v, r), ofCopy, mk.unkeptVolumes(r),
-		mk.overlayNotes(r), mk.riskNotes(v, r), notesAtAWS(v, r)), nil
+	return slices.Concat(read.Notes, planNotes(v, r), upgradeNotes(v, r), ofCopy, mk.overlayNotes(r),
+		mk.riskNotes(v, r), notesAtAWS(v, r)), nil
 }
 
 // ManifestNotes returns the notes for a build that has no release.
@@ -74,43 +71,6 @@ func upgradeNotes(v *state.View, r *api.Release) (notes []string) {
 		}
 	}
 	return notes
-}
-
-// unkeptMax limits the paths of one image in a note.
-const unkeptMax = 10
-
-// unkeptVolumes lists the paths that the image of a service declares with VOLUME, and that its manifest says nothing
-// about. The author of the image expects them to outlive the process. An image that this server does not have gives no
-// note: that of an old release may be gone.
-func (mk *Maker) unkeptVolumes(r *api.Release) (notes []string) {
-	b, ok := mk.cfg.Store.View().Build(r.Build)
-	if !ok || mk.cfg.ImageVolumes == nil {
-		return nil
-	}
-	for i := range r.Services {
-		spec := &r.Services[i]
-		if spec.Resource != "" {
-			continue // the rack knows where its data are
-		}
-		paths, err := mk.cfg.ImageVolumes(context.Background(), b.Images[spec.Name]) // it reads two small files
-		if err != nil {
-			mk.cfg.Log.Debug("volumes of an image not read", "app", r.App, "service", spec.Name, "err", err)
-		}
-		paths = slices.DeleteFunc(paths, func(p string) bool { return mounted(spec, path.Clean("/"+p)) })
-		for _, p := range paths[:min(len(paths), unkeptMax)] {
-			notes = append(notes, fmt.Sprintf(
-				"service %s: its image has VOLUME %.200q, which is not kept: files there are lost with each process; add the path under volumes, or an emptyDir under volumeOptions if they may be lost",
-				spec.Name, path.Clean("/"+p)))
-		}
-	}
-	return notes
-}
-
-// mounted reports whether the manifest mounts something at a path, or above it.
-func mounted(spec *api.ServiceSpec, p string) bool {
-	covers := func(dir string) bool { return p == dir || strings.HasPrefix(p, dir+"/") }
-	return slices.ContainsFunc(spec.Volumes, func(v api.Volume) bool { return covers(v.Path) }) ||
-		slices.ContainsFunc(spec.Mounts, func(m api.Mount) bool { return covers(m.Path) })
 }
 
 // riskNotes says what a release makes worse than the active one, or than the one that it has just replaced.

@@ -53,7 +53,8 @@ func Plan(v *state.View, next Candidate) *api.DeploymentPlan {
 			}
 		}
 	}
-	plan.Data = planData(slices.Concat(v.Volumes(next.Release.App), next.Volumes), running, next.Release)
+	plan.Data = planData(slices.Concat(v.Volumes(next.Release.App), next.Volumes),
+		asUsed(v, running, next.Release), next.Release)
 	if active, ok := v.Release(plan.From); ok && len(publicServices(next.Release)) == 0 {
 		plan.Offline = publicServices(active)
 	}

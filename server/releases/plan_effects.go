@@ -18,7 +18,7 @@ func downtime(v *state.View, live *api.Release, spec *api.ServiceSpec) string {
 		return ""
 	}
 	n := steps.Wanted(v, live.App, spec).Count
-	allowance := stops.AllowanceOf(spec, n)
+	allowance := stops.AllowanceOf(v.AsUsed(live.App, spec), n)
 	switch {
 	case n == 0 || spec.Agent, !old.Singleton && (allowance.Surge > 0 || allowance.Missing < n):
 		return ""

@@ -79,7 +79,7 @@ func (s *search) moreCapacity(x *service) string {
 		need = 2 * x.want
 	}
 	switch {
-	case x.spec.Agent || x.spec.Resource != "" || x.spec.Alone(x.want):
+	case x.spec.Agent || x.spec.Resource != "" || x.record.AsUsed(x.spec).Alone(x.want):
 		return "This service cannot be scaled by adding copies. " +
 			"Give it more workers or CPU, or speed up its slowest requests."
 	case x.quota() != "":

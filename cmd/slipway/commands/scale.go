@@ -18,7 +18,7 @@ func (s CLI) scaleCommand() *cobra.Command {
 	var n, least, most int
 	var cpu api.MilliCPU
 	var memory string
-	reset, wait := false, true
+	reset, share, wait := false, false, true
 	var change client.Scale
 	var service string
 	var c *cobra.Command
@@ -31,7 +31,10 @@ func (s CLI) scaleCommand() *cobra.Command {
 			"each service.\n\n" +
 			"Your change overrides the manifest, even in later releases, until you pass\n" +
 			"--reset. Setting a count also turns off autoscaling. Use --min and --max to\n" +
-			"change the autoscaling limits and turn autoscaling back on.",
+			"change the autoscaling limits and turn autoscaling back on.\n\n" +
+			"Several copies can write to the same volume only if you allow that once with\n" +
+			"--share-volumes, or in the manifest. Never allow it for a database. The rack\n" +
+			"remembers your answer, even after --reset, until you pass --share-volumes=false.",
 		Example: "  slipway scale\n  slipway scale web=3 worker=1\n  slipway scale web --cpu 0.5 --memory 1GiB\n  slipway scale web --reset",
 		Args: func(c *cobra.Command, args []string) error {
 			if !slices.ContainsFunc(args, func(arg string) bool { return !strings.Contains(arg, "=") }) {
@@ -52,6 +55,9 @@ func (s CLI) scaleCommand() *cobra.Command {
 			}
 			if c.Flags().Changed("cpu") {
 				change.CPU = &cpu
+			}
+			if c.Flags().Changed("share-volumes") {
+				change.ShareVolumes = &share
 			}
 			if memory != "" {
 				bytes, err := shell.ParseMemory(memory)
@@ -77,19 +83,21 @@ func (s CLI) scaleCommand() *cobra.Command {
 	c.Flags().IntVar(&most, "max", 0, "maximum number of copies when autoscaling")
 	c.Flags().Var((*shell.CPU)(&cpu), "cpu", "CPU per copy: "+shell.CPUUsage)
 	c.Flags().StringVar(&memory, "memory", "", "memory per copy, in MiB or with a unit")
+	c.Flags().BoolVar(&share, "share-volumes", false, "let several copies write to the same volumes")
 	c.Flags().BoolVar(&reset, "reset", false, "go back to the values in the manifest")
 	c.Flags().BoolVarP(&wait, "wait", "w", true, "wait until the copies are ready")
 	return c
 }
 
 func (s CLI) scale(ctx context.Context, c shell.Call, service string, change client.Scale, wait bool) error {
-	given := change != client.Scale{Reset: change.Reset}
+	given := change != client.Scale{Reset: change.Reset, ShareVolumes: change.ShareVolumes}
+	changes := change != client.Scale{}
 	switch {
 	case given && change.Reset:
 		return shell.Usage("--reset cannot be combined with new values")
-	case service == "" && (given || change.Reset):
+	case service == "" && changes:
 		return shell.Usage("name the service to scale")
-	case !given && !change.Reset:
+	case !changes:
 		return s.printScale(ctx, c.Rack, c.App, service)
 	}
 	var info api.ServiceInfo
@@ -146,6 +154,9 @@ func (s CLI) scaleSeveral(ctx context.Context, c shell.Call, change client.Scale
 func (s CLI) applyScale(
 	ctx context.Context, rack *client.Client, app api.AppName, service api.ServiceName, change client.Scale, wait bool,
 ) (api.ServiceInfo, error) {
+	if change == (client.Scale{ShareVolumes: change.ShareVolumes}) { // no copy changes, and the service need not exist yet
+		return rack.Scale(ctx, app, service, change)
+	}
 	before, err := s.convergedService(ctx, rack, app, service)
 	if err != nil {
 		return before, err
@@ -187,6 +198,9 @@ func (s CLI) printScale(ctx context.Context, rack *client.Client, app api.AppNam
 			override = "by " + v.Override.Author
 		case v.Max > 0:
 			override = fmt.Sprintf("by load, %d to %d", v.Min, v.Max)
+		}
+		if v.SharesVolumes {
+			override = strings.TrimPrefix(override+", copies share volumes", ", ")
 		}
 		rows = append(rows, []string{
 			string(v.Name), fmt.Sprint(v.Count), fmt.Sprint(v.Ready), fmt.Sprint(int64(v.CPU)),

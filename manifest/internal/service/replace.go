@@ -28,21 +28,3 @@ func (l *Loader) replacement(spec *api.ServiceSpec, n *tree.Node) {
 	spec.Health.Ports = n.Get("health", "ports").Flag(true) && !spec.Health.Disabled &&
 		slices.ContainsFunc(spec.Ports, func(p api.Port) bool { return p.Scheme == api.SchemeTCP })
 }
-
-// CheckSharing warns if copies of a service write to the same volume at the same time, and the manifest does not say
-// that they may. Call it when the volumes are read.
-func (l *Loader) CheckSharing(spec *api.ServiceSpec, n *tree.Node) {
-	if !spec.WritesSharedVolume() || n.Get("deployment", "overlap").Flag(spec.Overlap) || spec.Singleton || spec.Agent {
-		return
-	}
-	const agree = "if they can, write deployment: {overlap: true}"
-	switch most := max(spec.Scale.Count, spec.Scale.Max); {
-	case most > 1:
-		l.Warn(n.Get("volumes"), "service %s: up to %d copies write to the same volume, which destroys the data of a database",
-			spec.Name, most).Hint(agree + "; stateful: true gives each copy its own")
-	case spec.Canary != nil:
-		l.Warn(n.Get("volumes"),
-			"service %s: the copies of two releases write to the same volume during a deployment, which destroys the data of a database",
-			spec.Name).Hint(agree + "; otherwise remove the canary or the strategy")
-	}
-}

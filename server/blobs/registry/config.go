@@ -10,6 +10,7 @@ import (
 	imagespec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"slipway/api"
+	"slipway/internal/imagevolumes"
 )
 
 // Env returns the variables that an image sets, as NAME=value. It first copies missing content from the peers.
@@ -17,18 +18,26 @@ func (r *Registry) Env(ctx context.Context, repo, dgst string) ([]string, error)
 	if err := r.Replicate(ctx, repo, dgst); err != nil {
 		return nil, err
 	}
-	config, err := r.imageConfig(ctx, repo, dgst)
-	return config.Env, err
+	image, err := r.imageConfig(ctx, repo, dgst)
+	return image.Config.Env, err
 }
 
-// Volumes returns the paths that an image on this server declares with VOLUME, sorted.
-func (r *Registry) Volumes(ctx context.Context, image api.Image) ([]string, error) {
+// Volumes returns the volumes for data that an image on this server declares, sorted by path and without names.
+func (r *Registry) Volumes(ctx context.Context, image api.Image) (volumes []api.Volume, err error) {
 	config, err := r.imageConfig(ctx, image.Repository, image.Digest)
-	return slices.Sorted(maps.Keys(config.Volumes)), err
+	var history []string
+	for _, step := range config.History {
+		history = append(history, step.CreatedBy)
+	}
+	for _, dir := range imagevolumes.Kept(slices.Collect(maps.Keys(config.Config.Volumes)), history) {
+		volumes = append(volumes,
+			api.Volume{Path: dir, FromImage: true, Inherited: !imagevolumes.IsOwn(config.Config.Labels, dir)})
+	}
+	return volumes, err
 }
 
 // imageConfig reads the configuration of an image on this server.
-func (r *Registry) imageConfig(ctx context.Context, repo, dgst string) (none imagespec.ImageConfig, err error) {
+func (r *Registry) imageConfig(ctx context.Context, repo, dgst string) (none imagespec.Image, err error) {
 	desc, _, err := r.parts(ctx, repo, dgst)
 	if err != nil {
 		return none, err
@@ -48,5 +57,5 @@ func (r *Registry) imageConfig(ctx context.Context, repo, dgst string) (none ima
 	if err != nil {
 		return none, fmt.Errorf("read the configuration of image %s: %w", dgst, err)
 	}
-	return image.Config, nil
+	return image, nil
 }

@@ -195,7 +195,8 @@ func (k *retention) keeps(i int, p *api.Process) bool {
 	return p.Kind == api.KindService && k.wanted[p.Release] && k.slots[s] <= EndedPerSlot
 }
 
-// services removes services that are not in the active release, have no override, and have no wanted or live copies.
+// services removes services that are not in the active release, have nothing set by slipway scale, and have no wanted
+// or live copies.
 func services(v *state.View, a *api.App, r *state.Reap) {
 	d, ok := v.Deployment(a.Deployment)
 	if !ok || !d.Status.Ended() || a.Release == "" {
@@ -203,7 +204,7 @@ func services(v *state.View, a *api.App, r *state.Reap) {
 	}
 	for s := range v.Services(a.Name) {
 		_, described := v.Spec(a.Release, s.Key.Service)
-		if described || len(s.Want) > 0 || s.Override != nil {
+		if described || len(s.Want) > 0 || s.Override != nil || s.SharesVolumes {
 			continue
 		}
 		alive := false

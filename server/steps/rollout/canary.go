@@ -65,7 +65,7 @@ func (p *pass) both(svc *api.Service, spec *api.ServiceSpec, release api.Release
 	want, done := p.want(svc, release)
 	before, _ := p.v.Spec(p.canaryFrom, svc.Key.Service)
 	n := p.scale(svc, before)
-	missing := stops.AllowanceOf(before, n).Missing
+	missing := stops.AllowanceOf(svc.AsUsed(before), n).Missing
 	switch {
 	case done:
 	case svc.Waiting != "":

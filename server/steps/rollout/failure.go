@@ -261,7 +261,7 @@ func (p *pass) tolerated(q *api.Process, spec *api.ServiceSpec) int {
 	if !ok {
 		return 0
 	}
-	if b := stops.AllowanceOf(spec, p.scale(svc, spec)); !b.Alone {
+	if b := stops.AllowanceOf(svc.AsUsed(spec), p.scale(svc, spec)); !b.Alone {
 		return b.Missing
 	}
 	return 0 // no other copy serves

@@ -137,7 +137,7 @@ func (p *pass) want(svc *api.Service, release api.ReleaseID) ([]api.Want, bool) 
 	if t.old > t.leaving && t.unsure && (!spec.Agent || !p.outagesLast()) {
 		return p.rescaled(svc, spec), false // until the node recovers, or its copies are displaced
 	}
-	b := bounds{n, stops.AllowanceOf(spec, n)}
+	b := bounds{n, stops.AllowanceOf(svc.AsUsed(spec), n)}
 	if t.singleton {
 		b.Allowance = stops.InTurn(n)
 	}

@@ -94,7 +94,7 @@ func (g *Gate) allowance(q *api.Process) Allowance {
 	if !ok {
 		return Allowance{}
 	}
-	return AllowanceOf(spec, g.wanted(q.Key(), q.Release))
+	return AllowanceOf(g.v.AsUsed(q.App, spec), g.wanted(q.Key(), q.Release))
 }
 
 // releaseSpares reports whether the release of a copy keeps enough copies for its own clients without it.

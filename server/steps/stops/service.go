@@ -130,7 +130,7 @@ func minimumOf(v *state.View, key api.ServiceKey, release api.ReleaseID, n int) 
 	if !inForce || !described {
 		return 0
 	}
-	if a := AllowanceOf(spec, n); a.Surge == 0 || svc.Waiting != "" {
+	if a := AllowanceOf(svc.AsUsed(spec), n); a.Surge == 0 || svc.Waiting != "" {
 		n -= a.Missing
 	}
 	planned := 0
