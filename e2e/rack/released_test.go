@@ -103,7 +103,7 @@ type reply struct {
 // types types command lines for an app and checks their exit codes.
 func (r *rack) types(app string, lines ...typed) map[string]reply {
 	r.T.Helper()
-	extra := fmt.Sprintf("    domain: %s\n    volumes:\n      - /data\n", domain(app))
+	extra := fmt.Sprintf("    domain: %s\n    volumes:\n      - /data\n    deployment: {overlap: true}\n", domain(app))
 	src, out := r.source(app, 1, extra), map[string]reply{}
 	for _, h := range lines {
 		args := strings.Fields(strings.NewReplacer("APP", app, "SRC", src).Replace(h.line))

@@ -35,7 +35,7 @@ func TestAReleaseIsReadOnce(t *testing.T) {
 
 // TestTheNotesOfAReleaseHaveAllWarnings: users of the Convox CLI and of git never run slipway apps validate.
 func TestTheNotesOfAReleaseHaveAllWarnings(t *testing.T) {
-	const text = `services: {web: {image: x, volumes: ["a:/a"], scale: 2}, job: {image: x, volumes: ["a:/a"], tags: {}}}`
+	const text = `services: {web: {image: x, volumes: ["a:/a"], links: [job]}, job: {image: x, volumes: ["a:/a"], tags: {}}}`
 	m, err := manifest.Load(text, manifest.Options{})
 	if err != nil || len(m.Warnings) < 2 || len(m.Notes()) == 0 {
 		t.Fatalf("%+v, %v", m, err)
