@@ -24,9 +24,10 @@ type Pull struct {
 	Unconfirmed bool `json:"unconfirmed,omitzero" since:"15"`
 }
 
-// Unconfirmed reports whether an image of the build may be out of date; see Pull.Unconfirmed.
+// Unconfirmed reports whether an image of the build may be out of date; see Pull.Unconfirmed. A build that
+// keeps the app's images does not claim that they are current.
 func (b *Build) Unconfirmed() bool {
-	return slices.ContainsFunc(b.Pulls, func(p Pull) bool { return p.Unconfirmed })
+	return !b.Options.KeepImages && slices.ContainsFunc(b.Pulls, func(p Pull) bool { return p.Unconfirmed })
 }
 
 // PullOptions tell a build which images the rack already has, and where to fetch the others.

@@ -59,8 +59,8 @@ func (p *puller) keep(ctx context.Context, service *api.ServiceSpec) (api.Image,
 	}
 	for _, known := range p.job.Build.Pulls.Known {
 		if known.Image == kept {
-			known.Unconfirmed = false // this build does not claim that the image is current
 			p.remember(known)
+			break
 		}
 	}
 	p.job.Log("stdout", fmt.Sprintf("keeping %s at %.19s", service.Image, kept.Digest))

@@ -160,10 +160,13 @@ func (p *puller) resolve(ctx context.Context, w wanted) (*api.Pull, error) {
 	if mirror == nil {
 		return p.fromRegistry(ctx, w, w.ref)
 	}
-	if _, isTag := w.ref.(name.Tag); isTag && !w.fallback {
-		return p.currentThroughMirror(ctx, w, mirror)
+	if _, isTag := w.ref.(name.Tag); !isTag {
+		return p.fromMirror(ctx, w, mirror)
 	}
-	return p.fromMirror(ctx, w, mirror)
+	if w.fallback {
+		return p.cachedThroughMirror(ctx, w, mirror)
+	}
+	return p.currentThroughMirror(ctx, w, mirror)
 }
 
 // fromMirror gets an image from a mirror, where it has the name mirror, or else from its own registry.

@@ -62,6 +62,49 @@ func TestAStaleMirror(t *testing.T) {
 	x.expect("no warning once the origin is back", !x.warned())
 }
 
+func imageFrom(year int) v1.Image {
+	return valueOf(mutate.CreatedAt(someImage(), v1.Time{Time: time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC)}))
+}
+
+func TestAMirrorNeverTakesAnAppBack(t *testing.T) {
+	x := newPullTest(t)
+	// The registry refuses this repository without a login, and the mirror serves it.
+	login := []api.RegistryLogin{{Server: x.Addr, Username: internet.User, Password: internet.Password}}
+	x.build.Pulls.Mirrors = map[string]string{x.Addr: x.Addr + "/cache"}
+	runs := func(tag string, image v1.Image) string {
+		x.build.Registries = login
+		ref := x.Push(t, "private/app:"+tag, image)
+		x.gets("shop", "image", ref, image)
+		x.build.Registries = nil
+		return ref
+	}
+	mirrors := func(tag string, image v1.Image) v1.Image {
+		x.Push(t, "cache/private/app:"+tag, image)
+		return image
+	}
+
+	live := imageFrom(2025)
+	ref := runs("dated", live)
+	mirrors("dated", imageFrom(2024))
+	for _, use := range []string{"image", "image", "FROM"} {
+		x.gets("shop", use, ref, live)
+		x.expect("a note that the image was not confirmed", x.warned())
+	}
+	x.gets("shop", "image", ref, mirrors("dated", imageFrom(2026)))
+
+	ref = runs("reproducible", imageFrom(1970))
+	mirrors("reproducible", imageFrom(1970))
+	x.fails("shop", "image", ref, api.CodeUnavailable, "may be older", "/cache/private/app:reproducible")
+
+	bad := imageFrom(2026)
+	runs("reverted", mirrors("reverted", bad))
+	x.fails("shop", "image", runs("reverted", live), api.CodeUnavailable, "may be older")
+
+	for range 3 { // a rack that has only its mirror
+		x.gets("shop", "image", x.Addr+"/private/app:alone", mirrors("alone", imageFrom(1970)))
+	}
+}
+
 func TestAMirrorThatIsBehind(t *testing.T) {
 	x := newPullTest(t)
 	current, behind := someImage(), someImage()

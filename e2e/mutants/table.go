@@ -335,7 +335,7 @@ var Mutants = []Mutant{
 		Finder{"./e2e/bubble", "TestApprovalAtEveryEntrance"}},
 
 	// Images.
-	{"believe the mirror about a service's tag", "agent/build/pull.go", "isTag && !w.fallback {", "isTag && w.fallback {",
+	{"believe the mirror about a service's tag", "agent/build/pull.go", "\tif w.fallback {", "\tif !w.fallback {",
 		Finder{"./e2e/bubble", "TestCurrentImageAtEveryEntrance"}},
 
 	// Backups.

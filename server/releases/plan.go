@@ -133,7 +133,7 @@ func planService(v *state.View, running []*api.Release, next Candidate, spec *ap
 
 // unconfirmed reports whether a deployment brings a build in which only a mirror vouched for an image of a service.
 func unconfirmed(v *state.View, running []*api.Release, next Candidate, spec *api.ServiceSpec) bool {
-	if next.Unbuilt || len(running) > 0 && running[0].Build == next.Release.Build {
+	if next.Unbuilt || !next.build(v).Unconfirmed() || len(running) > 0 && running[0].Build == next.Release.Build {
 		return false
 	}
 	return slices.ContainsFunc(next.build(v).Pulls, func(p api.Pull) bool {
