@@ -41,14 +41,21 @@ func readCompose(ctx context.Context, s Terminal, r Request, file string) (m Man
 		App: string(r.App), NotHTTP: r.Compose.NotHTTP, Upload: r.Upload, Shell: r.variables(s),
 		Previous: newest.Manifest, Env: newest.Env,
 	}
+	var here *checkout
 	if r.local() {
 		o.Git = gitIn(ctx, s, r.Dir)
+	}
+	if r.local() && !r.Development { // values for a developer's session must not stay in the app
+		here = openCheckout(o.Shell, r.Dir, o.Git)
+	}
+	if here != nil {
+		o.Had = here.load(newest.App).had
 	}
 	app, err := compose.Read(ctx, o)
 	if err != nil {
 		return m, err
 	}
-	m = ManifestFile{Name: app.File, Text: app.Manifest, Compose: app, newest: newest.ID}
+	m = ManifestFile{Name: app.File, Text: app.Manifest, Compose: app, newest: newest.ID, checkout: here}
 	if r.Alone && !r.FilesOnly { // nobody has the file in a repository, so the rack keeps its manifest
 		m.Held = &api.Held{Settled: true, Revision: cmp.Or(r.Known.Held, &api.Held{}).Revision}
 	}
@@ -147,24 +154,59 @@ func (m ManifestFile) composeNotes(all bool) (notes []string) {
 	for _, warning := range m.Compose.Warnings {
 		notes = append(notes, "warning: "+oneLine(warning))
 	}
-	if kept := m.Compose.Kept; len(kept) > 0 {
-		notes = append(notes, "warning: the app keeps its own values of "+strings.Join(kept, ", ")+
-			", which differ from those here; to replace them, add --update-env")
+	for _, note := range m.keptNote() {
+		notes = append(notes, "note: "+note)
 	}
 	return notes
 }
 
-// SetVariables gives the app the variables that a manifest from Compose files refers to.
-func (m ManifestFile) SetVariables(ctx context.Context, s Terminal, rack *client.Client, app api.AppName) error {
-	if m.Compose == nil || len(m.Compose.Set) == 0 {
+// keptNote names the values that the app keeps because nothing tells whether those in the source are newer, as in the
+// first deployment of a checkout.
+func (m ManifestFile) keptNote() []string {
+	if len(m.Compose.Kept) == 0 {
 		return nil
 	}
-	names := slices.Sorted(maps.Keys(m.Compose.Set))
-	return s.Step("Setting "+strings.Join(names, ", "), func() (string, error) {
-		change := client.EnvChange{Set: m.Compose.Set, IfRelease: m.newest, Parent: client.NewestRelease}
-		_, err := rack.SetEnv(ctx, app, change)
-		return "", err
-	})
+	return []string{"the app keeps its own values of " + strings.Join(m.Compose.Kept, ", ") +
+		", because those in the source may be stale; to replace one, use slipway env set"}
+}
+
+// CheckVariables returns an error if a variable has changed both in the source and in the app.
+func (m ManifestFile) CheckVariables(app api.AppName) error {
+	if m.Compose == nil || len(m.Compose.Conflicts) == 0 {
+		return nil
+	}
+	names := m.Compose.Conflicts
+	return api.Errorf(api.CodeConflict, "nothing was deployed, because these variables have changed both here and in "+
+		"app %[1]s: %[2]s; to keep the app's value, copy it into your env file: slipway env get %[3]s -a %[1]s; to use "+
+		"yours, run: slipway env set %[3]s=VALUE -a %[1]s; or add --update-env to use all values here",
+		app, strings.Join(names, ", "), names[0])
+}
+
+// SetVariables gives the app the variables that a manifest from Compose files refers to, and remembers the values that
+// the checkout has.
+func (m ManifestFile) SetVariables(ctx context.Context, s Terminal, rack *client.Client, app api.AppName) error {
+	if m.Compose == nil {
+		return nil
+	}
+	if names := slices.Sorted(maps.Keys(m.Compose.Set)); len(names) > 0 {
+		err := s.Step("Setting "+strings.Join(names, ", "), func() (string, error) {
+			change := client.EnvChange{Set: m.Compose.Set, IfRelease: m.newest, Parent: client.NewestRelease}
+			_, err := rack.SetEnv(ctx, app, change)
+			return "", err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if m.checkout == nil || len(m.Compose.Offered) == 0 {
+		return nil
+	}
+	info, err := rack.App(ctx, app)
+	if err == nil {
+		// With a read-only home, as in some CI jobs, each deployment is the checkout's first, which overwrites nothing.
+		_ = m.checkout.remember(info, m.Compose.Offered)
+	}
+	return err
 }
 
 // omitted returns the paths that are not sent: directories that became volumes, and the files that variables come

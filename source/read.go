@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"slipway/api"
 	"slipway/api/client"
@@ -36,6 +35,8 @@ type Request struct {
 type Release struct {
 	ID, Manifest string
 	Env          map[string]string
+	// App is empty if the app does not exist, or if no checkout is deployed.
+	App api.AppInfo `json:"-"`
 }
 
 // ErrComposeFlags is in the error for flags that only Compose files take.
@@ -83,7 +84,11 @@ func (r *Request) Ask(ctx context.Context, rack *client.Client) (err error) {
 			return Release{}, err
 		}
 		env, _, err := rack.Env(ctx, app, string(release.ID))
-		return Release{ID: string(release.ID), Manifest: release.Manifest, Env: env}, err
+		if err != nil {
+			return Release{}, err
+		}
+		info, err := rack.App(ctx, app)
+		return Release{ID: string(release.ID), Manifest: release.Manifest, Env: env, App: info}, err
 	}
 	r.Known, err = rack.Manifest(ctx, app)
 	if api.CodeOf(err) == api.CodeNotFound {
@@ -110,10 +115,7 @@ func (m ManifestFile) BuildNotes() []string {
 	}
 	if c := m.Compose; c != nil {
 		notes = append(notes, c.Notes...)
-		if len(c.Kept) > 0 {
-			notes = append(notes, "the app keeps its own values of "+strings.Join(c.Kept, ", ")+
-				", which differ from those in the source")
-		}
+		notes = append(notes, m.keptNote()...)
 	}
 	return notes
 }

@@ -33,7 +33,8 @@ type ManifestFile struct {
 	// Warnings say what the user may not expect about how the source was read.
 	Warnings []string
 
-	newest string // the release whose variables Compose knows
+	newest   string    // the release whose variables Compose knows
+	checkout *checkout // nil if the values of Compose files are not remembered
 }
 
 // ManifestUsage describes the flag that names a manifest.

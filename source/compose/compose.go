@@ -40,6 +40,9 @@ type Options struct {
 	Previous string
 	// UpdateEnv lets the values of Shell and of files win over those in Env.
 	UpdateEnv bool
+	// Had reports whether Shell or a file had a value at the last deployment of Dir, and whether any value is known for
+	// that name. A value that has changed since then wins, unless the app's is another one. It may be nil.
+	Had func(name, value string) (same, known bool)
 	// NotHTTP has the ports that were taken for HTTP and do not speak it, by the name of their service in the manifest.
 	NotHTTP map[string]int
 }
@@ -54,8 +57,11 @@ type App struct {
 	Set map[string]string
 	// Env are all variables that it has then.
 	Env map[string]string
-	// Kept names the variables of the app that have another value here.
-	Kept []string
+	// Offered are the values of Shell and of files, whether or not the app takes them.
+	Offered map[string]string
+	// Kept names the variables of the app that have another value here, and for which Options.Had knows no earlier one.
+	// Conflicts names those that have changed both here and in the app.
+	Kept, Conflicts []string
 	// Services lists what runs: "service web", "resource db".
 	Services []string
 	// Notes say what became of ports, paths and databases, and what has no effect.
@@ -184,7 +190,8 @@ func read(ctx context.Context, o Options) (*App, error) {
 		File: c.files[0].name, Data: c.data, Secret: c.vars.files, OnlyDatabases: len(c.databases) == len(c.services),
 	}
 	app.Guessed = c.guessed
-	app.Set, app.Kept = c.vars.changes()
+	app.Set, app.Offered = c.vars.changes(), c.vars.offered
+	app.Kept, app.Conflicts = c.vars.differences()
 	app.Env, app.Notes, app.Warnings = c.vars.environment(), c.notes, c.warnings
 	for _, s := range c.services {
 		kind := "service "

@@ -240,7 +240,7 @@ func (c *converter) readSecret(name string, secret types.SecretConfig) string {
 		c.vars.offered[known.Variable] = text
 	case found: // a password, which is also the value of a database's login
 		c.vars.offered[known.Variable] = line
-		if !has || c.vars.update {
+		if c.vars.takes(known.Variable) {
 			known.Newline = line != text
 		}
 	}

@@ -12,10 +12,11 @@ import (
 // variables knows the values that Compose files can refer to, and which of them the app needs.
 type variables struct {
 	app, shell map[string]string
-	update     bool              // see Options.UpdateEnv
-	dotEnv     map[string]string // of the project, and of those that it includes
-	project    string            // its name
-	files      []string          // those that values were read from
+	update     bool                                        // see Options.UpdateEnv
+	had        func(name, value string) (same, known bool) // see Options.Had
+	dotEnv     map[string]string                           // of the project, and of those that it includes
+	project    string                                      // its name
+	files      []string                                    // those that values were read from
 
 	asked   map[string]bool   // the names that were looked up
 	offered map[string]string // the values that this machine has for variables of the app
@@ -32,7 +33,10 @@ type variables struct {
 func newVariables(o Options) *variables {
 	v := &variables{
 		app: o.Env, shell: maps.Clone(o.Shell), update: o.UpdateEnv, dotEnv: map[string]string{}, asked: map[string]bool{},
-		offered: map[string]string{}, derived: map[string]string{}, spelledNames: map[string]bool{},
+		offered: map[string]string{}, derived: map[string]string{}, spelledNames: map[string]bool{}, had: o.Had,
+	}
+	if v.had == nil {
+		v.had = func(string, string) (same, known bool) { return false, false }
 	}
 	// A Compose file is often somebody else's. It must not be able to ask for the login of the rack.
 	maps.DeleteFunc(v.shell, func(name, _ string) bool {
@@ -50,10 +54,18 @@ func (v *variables) constant(name string) (string, bool) {
 	return v.project, name == consts.ComposeProjectName && !given
 }
 
+// takes reports whether a value of this machine replaces the app's. That is safe if the app still has the value that
+// this directory had at its last deployment.
+func (v *variables) takes(name string) bool {
+	value, has := v.app[name]
+	same, _ := v.had(name, value)
+	return !has || v.update || same
+}
+
 // peek returns the value of a variable, without making it one of the app.
 func (v *variables) peek(name string) (string, bool) {
 	local, isLocal := v.local(name)
-	if value, ok := v.app[name]; ok && (!v.update || !isLocal) {
+	if value, ok := v.app[name]; ok && (!isLocal || !v.takes(name)) {
 		return value, true
 	}
 	return local, isLocal
@@ -87,23 +99,19 @@ var rackVariable = pattern.New(`^SERVICE_(URL|HOST)(_\w+)?$`)
 
 // refer returns a marked text for a variable of the app that comes from an env file or a secret.
 func (v *variables) refer(name string) string {
-	value, ok := v.app[name]
-	if offered, isOffered := v.offered[name]; isOffered && (v.update || !ok) {
+	value := v.app[name]
+	if offered, isOffered := v.offered[name]; isOffered && v.takes(name) {
 		value = offered
 	}
 	return v.mark(reference{name: name, value: value, set: true, own: true})
 }
 
-// changes returns the variables to set, and the names of those that keep another value than this machine has.
-func (v *variables) changes() (set map[string]string, kept []string) {
-	set = map[string]string{}
-	for _, name := range sortedKeys(v.offered) {
-		switch now, has := v.app[name]; {
-		case has && now == v.offered[name]:
-		case has && !v.update:
-			kept = append(kept, name)
-		default:
-			set[name] = v.offered[name]
+// changes returns the variables to set.
+func (v *variables) changes() map[string]string {
+	set := map[string]string{}
+	for name, value := range v.offered {
+		if now, has := v.app[name]; (!has || now != value) && v.takes(name) {
+			set[name] = value
 		}
 	}
 	for name, value := range v.derived {
@@ -111,12 +119,27 @@ func (v *variables) changes() (set map[string]string, kept []string) {
 			set[name] = value
 		}
 	}
-	return set, kept
+	return set
+}
+
+// differences returns App.Kept and App.Conflicts. A value that is only stale is in neither.
+func (v *variables) differences() (kept, conflicts []string) {
+	for _, name := range sortedKeys(v.offered) {
+		if v.takes(name) || v.app[name] == v.offered[name] {
+			continue
+		}
+		if same, known := v.had(name, v.offered[name]); !known {
+			kept = append(kept, name)
+		} else if !same {
+			conflicts = append(conflicts, name)
+		}
+	}
+	return kept, conflicts
 }
 
 // environment returns the variables that the app will have.
 func (v *variables) environment() map[string]string {
-	env, _ := v.changes()
+	env := v.changes()
 	for name, value := range v.app {
 		if !hasKey(env, name) {
 			env[name] = value

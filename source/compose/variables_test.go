@@ -106,6 +106,27 @@ func TestTheAppsValuesWinOverStaleFiles(t *testing.T) {
 	equal(t, deploy(t, o).Set, map[string]string{"HOST": "shop.example", "WORKER_TOKEN": "of-worker", "NEW": "1"})
 }
 
+func TestAValueIsTakenIfItHasChangedOnlyHere(t *testing.T) {
+	dir := project(t, withEnvFiles)
+	first := deploy(t, Options{Dir: dir})
+	o := first.next(dir)
+	o.Had = func(name, value string) (same, known bool) {
+		had, known := first.Offered[name]
+		return known && had == value, known
+	}
+	o.Env["HOST"] = "new.example"
+	put(t, dir, "worker.env", "TOKEN=renewed\n")
+	d := deploy(t, o)
+	equal(t, d.Set, map[string]string{"WORKER_TOKEN": "renewed"})
+	equal(t, len(d.Kept)+len(d.Conflicts), 0)
+	equal(t, d.service(t, "worker").Env, map[string]string{"TOKEN": "renewed", "URL": "https://new.example/"})
+
+	o.Env["WORKER_TOKEN"] = "renewed in the app"
+	equal(t, deploy(t, o).Conflicts, []string{"WORKER_TOKEN"})
+	o.Env["WORKER_TOKEN"] = "renewed"
+	equal(t, len(deploy(t, o).Conflicts), 0)
+}
+
 func TestEnvFilesAsPeopleSaveThem(t *testing.T) {
 	dir := project(t, "services:\n  web: {image: web, env_file: .env}\n")
 	for _, text := range []string{"A=b\rC=d", "\uFEFFexport A='b'\r\nC=d # why\r\n", "\xff\xfeA\x00=\x00b\x00\n\x00C\x00=\x00d\x00"} {

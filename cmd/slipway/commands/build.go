@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"path/filepath"
@@ -181,7 +182,7 @@ func (s CLI) readBuildSource(
 			return m, err
 		}
 	}
-	if err := m.Check(); err != nil {
+	if err := cmp.Or(m.Check(), m.CheckVariables(app)); err != nil {
 		return m, err
 	}
 	for _, note := range m.Notes(f.verbose) {

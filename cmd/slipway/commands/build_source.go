@@ -22,7 +22,7 @@ func addProfileFlag(flags *pflag.FlagSet, f *source.ComposeFlags) {
 func AddComposeFlags(flags *pflag.FlagSet, f *source.ComposeFlags) {
 	addProfileFlag(flags, f)
 	flags.BoolVar(&f.UpdateEnv, "update-env", false,
-		"let a Compose file's .env and env files overwrite the app's variables")
+		"take all values from a Compose file's .env and env files, changed or not")
 }
 
 // ReadSource returns the manifest of a directory. It asks a person for the port if no file tells it.

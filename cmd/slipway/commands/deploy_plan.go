@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -56,7 +57,7 @@ func (s CLI) dryRun(ctx context.Context, rack *client.Client, app api.AppName, d
 		Dir: dir, Name: f.manifest, Compose: f.Compose, App: app, Development: f.development, Changes: changes,
 	})
 	if err == nil {
-		err = m.Check()
+		err = cmp.Or(m.Check(), m.CheckVariables(app))
 	}
 	if err != nil {
 		return err
