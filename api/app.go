@@ -151,8 +151,8 @@ type Build struct {
 	Proposal ProposalID `json:"proposal,omitempty" since:"12"`
 	// Authors are more names of those who have a part in the build, such as who pushed its commit. They cannot approve it.
 	Authors []string `json:"authors,omitempty" since:"12"`
-	// Promoted is the build of another app whose images it has; "" for none. Reads are the warnings about the variables
-	// that were read when these were built.
+	// Promoted is the build of another app whose images it has; "" for none. They may have been built again from its
+	// source. Only version 0.6.0 wrote Reads.
 	Promoted BuildID  `json:"promoted,omitempty" since:"12"`
 	Reads    []string `json:"reads,omitempty" since:"12"`
 	// Project is where its source is in git; nil if that is not known.
@@ -191,7 +191,23 @@ type BuildSecrets struct {
 	Args map[string]string `json:"args,omitempty"`
 	// Files describes what the configs of the manifest name in the source, by path.
 	Files map[string]SourceFile `json:"files,omitempty"`
+	// Recipe is nil if the build runs no Dockerfile, was imported, or is from version 0.6.0.
+	Recipe *BuildRecipe `json:"recipe,omitempty"`
 }
+
+// BuildRecipe says how images were made from a source, so that they can be made again with other build arguments.
+type BuildRecipe struct {
+	// Arguments are the variables that can change the images, and Values are those that the images were built with.
+	Arguments []string       `json:"arguments,omitempty"`
+	Values    ArgumentValues `json:"values,omitempty"`
+	// Given are the arguments that were given for the first build. They never change.
+	Given map[string]string `json:"given,omitempty"`
+	// Bases are the base images that another build has pulled for these images.
+	Bases []Pull `json:"bases,omitempty"`
+}
+
+// ArgumentValues has the values of build arguments, by service and name.
+type ArgumentValues map[ServiceName]map[string]string
 
 // BuildOptions are the options that a user sets for each build.
 type BuildOptions struct {
@@ -216,7 +232,8 @@ type BuildOptions struct {
 	Upgrades ResourceName `json:"upgrades,omitzero" since:"12"`
 	// Job is the job whose image the build makes. Such a build has no release. Only the rack sets it.
 	Job JobID `json:"job,omitzero" since:"12"`
-	// Update is the proposal for which the build fetches images. Such a build has no release. Only the rack sets it.
+	// Update is the proposal for which the build fetches or rebuilds images. Such a build has no release. Only the rack
+	// sets it.
 	Update ProposalID `json:"update,omitzero" since:"13"`
 	// Completes is the build that gets the images which this one pulls, because a deployment needs them. Such a build has
 	// no release. Only the rack sets it.

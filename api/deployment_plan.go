@@ -68,6 +68,7 @@ const (
 	ImageReplaced ImageChange = "replaced" // the manifest names another image, or a rollback restores one
 	ImageFollowed ImageChange = "followed" // the same tag now points to another image
 	ImageRebased  ImageChange = "rebased"  // it comes from a build in which the tag of a base image had moved
+	ImageRebuilt  ImageChange = "rebuilt"  // the same source is built again, because build arguments differ
 	ImageUnknown  ImageChange = "unknown"  // a dry run cannot tell, because it builds and pulls nothing
 )
 
@@ -247,6 +248,12 @@ func (p *DeploymentPlan) ImageWarnings() (warnings []string) {
 	return warnings
 }
 
+// Rebuilds reports whether images are built again before the deployment. p may be nil.
+func (p *DeploymentPlan) Rebuilds() bool {
+	rebuilt := func(s PlannedService) bool { return s.ImageChange == ImageRebuilt }
+	return p != nil && slices.ContainsFunc(p.Services, rebuilt)
+}
+
 func (s PlannedService) name() string { return string(cmp.Or(s.RenamedTo, s.Service.Resource())) }
 
 func (s PlannedService) detail() string {
@@ -256,6 +263,8 @@ func (s PlannedService) detail() string {
 		parts = append(parts, "image from another build")
 	case ImageRebased:
 		parts = append(parts, "image from a new build, which followed the tag of a base image")
+	case ImageRebuilt:
+		parts = append(parts, "image rebuilt from the same source and base images")
 	case ImageReplaced:
 		parts = append(parts, "image changes to "+s.Image)
 	case ImageFollowed:

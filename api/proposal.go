@@ -102,6 +102,8 @@ type Proposal struct {
 	Backup       BackupID `json:"backup,omitempty"`
 	// Trial is set for an update.
 	Trial *Trial `json:"trial,omitempty" since:"13"`
+	// Rebuild is the build that makes its images again, while it waits for that. It is only in answers.
+	Rebuild BuildID `json:"rebuild,omitempty" since:"16"`
 
 	Status ProposalStatus `json:"status"`
 	// Gates are its gates as they are now, while it waits.
@@ -130,6 +132,8 @@ const (
 	GateApproval = "approval"
 	GateFreeze   = "freeze"
 	GateBackup   = "backup"
+	// GateBuild is closed until the images have been built again with the app's build arguments.
+	GateBuild = "build"
 	// GateRack is closed while the rack tries a step again that has failed, for example on a full disk.
 	GateRack = "rack"
 )
@@ -156,6 +160,12 @@ func (p *Proposal) Unfinished() error {
 				closed = append(closed, g.Text)
 			}
 		}
+		if len(closed) == 1 && p.Closed(GateBuild) {
+			err := Errorf(CodeConflict, "app %s is not changed yet: %s; proposal %s then deploys them, see: "+
+				"slipway pipeline proposals info %[3]s -a %[1]s", p.App, closed[0], p.ID)
+			err.Object = proposalObject + string(p.ID)
+			return err.Because(ReasonRebuilding)
+		}
 		if len(closed) == 0 {
 			closed = []string{"the rack is about to make its change"}
 		}
@@ -164,4 +174,14 @@ func (p *Proposal) Unfinished() error {
 			p.App, p.ID, strings.Join(closed, "; "))
 	}
 	return Errorf(CodeConflict, "proposal %s has ended as %s, and has not changed app %s: %s", p.ID, p.Status, p.App, p.Cause)
+}
+
+const proposalObject = "proposal/"
+
+// Rebuilding returns the proposal that an error with ReasonRebuilding names; "" for any other error.
+func Rebuilding(err error) ProposalID {
+	if !HasReason(err, ReasonRebuilding) {
+		return ""
+	}
+	return ProposalID(strings.TrimPrefix(ObjectOf(err), proposalObject))
 }

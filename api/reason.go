@@ -56,6 +56,9 @@ const (
 	ReasonManifestChanged Reason = "manifest_changed"
 	// ReasonNoPort is for a source that has no manifest, and does not tell its port.
 	ReasonNoPort Reason = "no_port"
+	// ReasonRebuilding means that a deployment starts by itself when its images have been built again. Error.Object names
+	// the proposal that does both.
+	ReasonRebuilding Reason = "rebuilding"
 )
 
 // These are the messages, or parts of them, that several packages write for the same reason. They are only for people.

@@ -176,7 +176,7 @@ type ReleaseInfo struct {
 	// Stopped means that it has no processes, because somebody has stopped the app.
 	Stopped bool `json:"stopped,omitempty"`
 	// Rebuild lists the build arguments that have changed since its images were built, if the rack can build the same
-	// source again now. Notes has a warning in either case. Lists of releases leave it out.
+	// source again now. Promote does that by itself. Lists of releases leave it out.
 	Rebuild []string `json:"rebuild,omitempty"`
 	// FailedCommit is the newest commit that the app follows, if that has failed and the app still runs older code.
 	// Lists of releases leave it out.

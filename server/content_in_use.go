@@ -10,7 +10,8 @@ import (
 )
 
 // sourcesInUse returns the digests of the objects that are needed: backups, the sources of unfinished builds, and the
-// source of each app's newest build, which clients do not upload again if it has not changed.
+// source of each app's newest build, which clients do not upload again if it has not changed. The sources of the active
+// and the newest release stay too, because a change of the manifest or of a build argument builds them again.
 func sourcesInUse(v *state.View) map[string]bool {
 	keep := dumpsInUse(v)
 	for b := range v.BuildsOpen() {
@@ -21,7 +22,12 @@ func sourcesInUse(v *state.View) map[string]bool {
 			keep[b.Source] = true
 			break
 		}
-		if r, ok := v.Release(a.Release); ok && a.Held != nil { // a change of its manifest builds that again
+		active, _ := v.Release(a.Release)
+		newest, _ := releases.Newest(v, a.Name)
+		for _, r := range []*api.Release{active, newest} {
+			if r == nil {
+				continue
+			}
 			if b, ok := v.Build(r.Build); ok {
 				keep[b.Source] = true
 			}
@@ -30,7 +36,7 @@ func sourcesInUse(v *state.View) map[string]bool {
 	for d := range v.DeletedApps() { // it may be restored, and then needs the same
 		for _, r := range d.Releases {
 			i := slices.IndexFunc(d.Builds, func(b api.Build) bool { return b.ID == r.Build })
-			if r.ID == d.App.Release && d.App.Held != nil && i >= 0 {
+			if r.ID == d.App.Release && i >= 0 {
 				keep[d.Builds[i].Source] = true
 			}
 		}

@@ -347,7 +347,9 @@ type builder struct {
 	logs *logs.Store
 }
 
-func (b builder) Build(ctx context.Context, a *api.Assignment, _ func([]api.Pull)) (map[api.ServiceName]api.Image, error) {
+func (b builder) Build(
+	ctx context.Context, a *api.Assignment, report func([]api.Pull),
+) (map[api.ServiceName]api.Image, error) {
 	dir, err := b.logs.Dir(a.Process, a.App, a.Service, a.Release)
 	if err != nil {
 		return nil, err
@@ -358,6 +360,9 @@ func (b builder) Build(ctx context.Context, a *api.Assignment, _ func([]api.Pull
 	}
 	defer log.Close(true)
 	log.Write(logfmt.Stdout, time.Now(), []byte("mirrored\n"))
+	if build := b.m.rack.buildAll; build != nil {
+		return build(a, report)
+	}
 	if images, err := b.m.rack.ledger.followTag(a); images != nil || err != nil {
 		return images, err
 	}

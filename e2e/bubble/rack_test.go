@@ -58,6 +58,8 @@ type rack struct {
 	ledger    *ledger // runs the programs of all images, unless it is nil
 	// buildImage makes the image of a service for the simulated builder, unless it is nil.
 	buildImage func(api.AppName, api.ServiceSpec) (api.Image, error)
+	// buildAll replaces the simulated builder, unless it is nil.
+	buildAll func(*api.Assignment, func([]api.Pull)) (map[api.ServiceName]api.Image, error)
 }
 
 // inBubble runs a test on a rack with one server and the given nodes, in virtual time.

@@ -41,7 +41,11 @@ func (v *View) SharedTurn() (turn SharedTurn) {
 				turn.Failed[s.SharedKey] = a
 			}
 		}
-		if d.Status.Ended() && a.Pipeline == nil {
+		if v.rebuildsWithShared(a) {
+			for _, s := range newer {
+				busy[s.SharedKey] = true
+			}
+		} else if d.Status.Ended() && a.Pipeline == nil {
 			due = append(due, a)
 		}
 	}
@@ -72,4 +76,12 @@ func (v *View) AwaitedShared(a *api.App) []*Shared {
 		return nil
 	}
 	return v.NewerShared(a, a.Release)
+}
+
+// rebuildsWithShared reports whether an app without gates builds its images again for the newest shared values.
+func (v *View) rebuildsWithShared(a *api.App) bool {
+	return a.Pipeline == nil && slices.ContainsFunc(v.waitingOf(a.Name), func(p *Proposal) bool {
+		return p.Change.Kind == api.ProposeRelease && p.Plan.Rebuilds() && !p.Asked && !p.Unconfirmed &&
+			len(v.NewerShared(a, p.Change.Release)) == 0
+	})
 }

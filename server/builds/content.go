@@ -45,3 +45,21 @@ type Commit struct {
 	// Notes say how the commit was read.
 	Notes []string
 }
+
+// HasSource reports whether the rack still has a source.
+func (ct *Content) HasSource(digest string) bool { return digest != "" && ct.Objects.Has(digest) }
+
+// CopyBases gives an app the base images that a build has pulled, and returns their records for that app. A builder
+// pulls an image that the rack no longer has by its digest.
+func (ct *Content) CopyBases(ctx context.Context, bases []api.Pull, to api.AppName) (copied []api.Pull) {
+	for _, pull := range bases {
+		if ct.CopyImage != nil && pull.Image.Repository != string(to) {
+			if err := ct.CopyImage(ctx, pull.Image, to); err != nil {
+				ct.Log.Info("base image not copied", "app", to, "err", err)
+			}
+		}
+		pull.Image.Repository = string(to)
+		copied = append(copied, pull)
+	}
+	return copied
+}

@@ -27,7 +27,7 @@ type Finisher struct {
 	Now      func() time.Time
 	Log      *slog.Logger
 	// Hold returns end, or a command with a proposal if the build's deployment must wait for gates.
-	Hold func(b *api.Build, end state.EndBuild) (state.Command, error)
+	Hold func(ctx context.Context, b *api.Build, end state.EndBuild) (state.Command, error)
 }
 
 // Run turns every build whose process succeeded, or that was imported, into a release, until ctx ends. It
@@ -130,7 +130,7 @@ func (f *Finisher) superseded(b *api.Build, base api.ReleaseID) bool {
 
 // endBuild proposes the end of a build. try is the part of the request ID that identifies the command.
 func (f *Finisher) endBuild(ctx context.Context, b *api.Build, try string, end state.EndBuild) error {
-	cmd, err := f.Hold(b, end)
+	cmd, err := f.Hold(ctx, b, end)
 	if err != nil {
 		return err
 	}

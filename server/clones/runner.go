@@ -78,6 +78,9 @@ func (r *Runner) stepClone(ctx context.Context, id api.OperationID) error {
 		return r.fillClone(ctx, v, c)
 	case next.Deploy != "":
 		_, err := r.Promote(ctx, &pb.ObjectRequest{App: string(c.App), Id: string(next.Deploy), RequestId: string(id)})
+		if api.Rebuilding(err) != "" {
+			return nil
+		}
 		return err
 	case next.Command != nil:
 		_, err := term.Propose(ctx, r.Store, state.Entry{At: r.Now(), Actor: c.Author, Reason: c.Why, Command: next.Command})

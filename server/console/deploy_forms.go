@@ -13,10 +13,18 @@ func (l *call) deploymentForm(f *form, change func() (api.Deployment, error)) (*
 	app, err := l.rack.App(l, l.app())
 	f.Basis, f.Back, f.Tab = string(app.Deployment), l.at("deployments"), "deployments"
 	f.do = func() (outcome, error) {
-		d, err := change()
-		return l.following(&d), err
+		return l.deployed(change())
 	}
 	return f, err
+}
+
+// deployed returns the outcome of a call that starts a deployment, either at once or after a rebuild.
+func (l *call) deployed(d api.Deployment, err error) (outcome, error) {
+	if id := api.Rebuilding(err); id != "" {
+		return outcome{To: l.at("proposals/" + string(id)),
+			Says: "Rebuilding, because a build argument has changed. The deployment starts when the build ends."}, nil
+	}
+	return l.following(&d), err
 }
 
 // following returns the outcome that shows a deployment.

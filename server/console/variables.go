@@ -101,7 +101,7 @@ func (l *call) variablesForm(f *form, app *api.AppInfo, r *api.ReleaseInfo, chan
 		case !deploy:
 			return said(fmt.Sprintf("Saved as v%d, but not deployed yet.", made.Number), nil)
 		}
-		next, err := l.deployVariables(made.ID)
+		next, err := l.deployed(l.rack.Promote(l, l.app(), string(made.ID)))
 		if err != nil {
 			f.Basis = string(made.ID)
 			err = fmt.Errorf("the variables were saved as v%d, but that release was not deployed: %w", made.Number, err)
@@ -109,18 +109,6 @@ func (l *call) variablesForm(f *form, app *api.AppInfo, r *api.ReleaseInfo, chan
 		return next, err
 	}
 	return f
-}
-
-// deployVariables deploys a release with changed variables. If its images depend on them, it builds them again first.
-func (l *call) deployVariables(id api.ReleaseID) (outcome, error) {
-	r, _ := l.rack.Release(l, l.app(), string(id)) // without it, the deployment's page warns of old images
-	if len(r.Rebuild) == 0 {
-		d, err := l.rack.Promote(l, l.app(), string(id))
-		return l.following(&d), err
-	}
-	b, err := l.rack.Rebuild(l, l.app(), id)
-	return outcome{To: l.at("builds/" + string(b.ID)),
-		Says: fmt.Sprintf("Rebuilding, because the Dockerfile reads %s.", strings.Join(r.Rebuild, ", "))}, err
 }
 
 // pasted reads the variables in a field.

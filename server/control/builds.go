@@ -103,6 +103,9 @@ func (s *Server) createBuild(
 	}
 	build.Author, build.Reason, build.Authors = req.actor, req.reason, append(s.otherNames(ctx, v), authors...)
 	build.Notes = notesOf(r)
+	if err := s.releases.RecordRecipe(ctx, v, s.content, build, build); err != nil {
+		return nil, err
+	}
 	held, err := heldOf(r)
 	if err != nil {
 		return nil, err

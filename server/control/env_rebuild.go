@@ -3,10 +3,6 @@ package control
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"slices"
-	"strings"
-	"sync"
 
 	"slipway/api"
 	"slipway/api/pb"
@@ -14,73 +10,20 @@ import (
 	"slipway/server/releases"
 )
 
-// argumentsKept is for how many builds a server remembers the arguments.
-const argumentsKept = 1000
-
-// argumentCache has the result of releases.Arguments by build. Clients poll releases, and a source may be large.
-type argumentCache struct {
-	mu  sync.Mutex
-	all map[api.BuildID][]string
-}
-
-// argumentsOf returns the variables that a build takes as arguments; none if the rack no longer has its source.
-func (s *Server) argumentsOf(ctx context.Context, b *api.Build) []string {
-	c := &s.arguments
-	c.mu.Lock()
-	names, known := c.all[b.ID]
-	c.mu.Unlock()
-	if known {
-		return names
+// changedArguments returns the build arguments of a release that a client can ask to build again.
+func (s *Server) changedArguments(ctx context.Context, v *state.View, r *api.Release) ([]string, error) {
+	b, _ := v.Build(r.Build)
+	if s.checkRebuild(v, r, b) != nil {
+		return nil, nil
 	}
-	dockerfiles, err := releases.Dockerfiles(ctx, s.content.WalkSource, b)
-	if err != nil {
-		return nil
+	if built, err := s.secrets.Build(b); err != nil || built.Recipe == nil && b.Release == r.ID {
+		return nil, err // clients poll releases, so the source is read only if variables may have changed
 	}
-	names = releases.Arguments(dockerfiles, b.Manifest)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.all == nil || len(c.all) >= argumentsKept {
-		c.all = map[api.BuildID][]string{}
+	recipe, _, err := s.releases.Recipe(ctx, v, s.content, b)
+	if recipe == nil {
+		return nil, err
 	}
-	c.all[b.ID] = names
-	return names
-}
-
-// noteChangedArguments warns of the variables whose values in a release differ from those in its images.
-func (s *Server) noteChangedArguments(ctx context.Context, v *state.View, r *api.Release, info *api.ReleaseInfo) error {
-	b, ok := v.Build(r.Build)
-	if !ok || b.Source == "" || b.Promoted != "" { // a promotion has warned about the variables of its images
-		return nil
-	}
-	built, err1 := s.secrets.Build(b)
-	now, err2 := s.secrets.Release(r)
-	if err := cmp.Or(err1, err2); err != nil {
-		return err
-	}
-	var changed []string
-	for _, d := range releases.DiffValues(built.Env, now.Env, false) {
-		if _, given := built.Args[d.Name]; !given {
-			changed = append(changed, d.Name)
-		}
-	}
-	if len(changed) == 0 {
-		return nil
-	}
-	arguments := s.argumentsOf(ctx, b)
-	changed = slices.DeleteFunc(changed, func(name string) bool { return !slices.Contains(arguments, name) })
-	if len(changed) == 0 {
-		return nil
-	}
-	next := "deploy"
-	if _, none := v.Connected(r.App); none == nil {
-		next = "git deploy"
-	}
-	info.Notes = append(info.Notes, fmt.Sprintf("the images were built before %s changed, so what the Dockerfile reads "+
-		"with ARG is out of date; to build again, run: slipway %s -a %s", strings.Join(changed, ", "), next, r.App))
-	if s.checkRebuild(v, r, b) == nil {
-		info.Rebuild = changed
-	}
-	return nil
+	return s.releases.ChangedArguments(recipe, r)
 }
 
 // checkRebuild returns an error unless the source of a release can be built again without displacing newer work.
@@ -89,6 +32,8 @@ func (s *Server) checkRebuild(v *state.View, r *api.Release, b *api.Build) error
 	switch newest, _ := releases.Newest(v, r.App); {
 	case b == nil || b.Source == "" || !s.cfg.Objects.Has(b.Source):
 		why = "the rack does not have its source"
+	case b.Promoted != "":
+		why = "its images come from another app"
 	case b.Options.Development:
 		why = "it was built for development"
 	case newest.ID != r.ID:
@@ -135,4 +80,19 @@ func (s *Server) rebuild(ctx context.Context, r *pb.CreateBuildRequest) (*api.Bu
 		again.Held = pb.Marshal(held)
 	}
 	return s.createBuild(ctx, again, id, append([]string{b.Author}, b.Authors...))
+}
+
+// inheritRecipe gives an imported build the recipe of the build that it copies, if the rack has that one. Previews and
+// the trials of updates use such a copy only for a short task.
+func (s *Server) inheritRecipe(
+	ctx context.Context, v *state.View, a *api.App, b *api.Build, found archivedBuild,
+) error {
+	original := found.original
+	if found.moves != "" {
+		original, _ = v.Build(v.ActiveBuild(a))
+	}
+	if original == nil || a.Preview != nil || a.Trial {
+		return nil
+	}
+	return s.releases.RecordRecipe(ctx, v, s.content, b, original)
 }

@@ -53,3 +53,8 @@ func (c proposalCalls) PlanRestart(
 	}
 	return restarts, err
 }
+
+// CarryPending implements proposals.Calls.
+func (c proposalCalls) CarryPending(ctx context.Context, author string, replaced, made api.ReleaseID) error {
+	return c.s.carryPending(ctx, request{id: "rebuilt-" + string(made), actor: author}, replaced, made)
+}

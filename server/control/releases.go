@@ -56,13 +56,14 @@ func (s *Server) GetRelease(ctx context.Context, r *pb.ObjectRequest) (*api.Rele
 	if err == nil {
 		info.Unused = read.Unused
 		info.Supplied = read.Supplied
-		err = s.noteChangedArguments(ctx, v, release, &info)
+		info.Rebuild, err = s.changedArguments(ctx, v, release)
 	}
 	return document(info, err)
 }
 
 // Promote deploys a release; "" is the newest. It refuses a release that is older than the active one. To go back, use
-// Rollback, which creates a new release and so keeps the order.
+// Rollback, which creates a new release and so keeps the order. If a build argument has changed since the images were
+// built, the error has the reason "rebuilding": the rack builds them again, and then deploys them by itself.
 func (s *Server) Promote(ctx context.Context, r *pb.ObjectRequest) (*api.Deployment, error) {
 	return s.promoteWith(ctx, r, false)
 }

@@ -33,7 +33,6 @@ type Server struct {
 	issuers   *logins.Issuers
 	refusals  logins.Refusals
 	compares  compareCache
-	arguments argumentCache
 	// unpacking has an entry for each upload that is on the disk.
 	unpacking chan struct{}
 	// claims has the request IDs of the commands that claimCommand is recording right now.

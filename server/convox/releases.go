@@ -1,6 +1,8 @@
 package convox
 
 import (
+	"time"
+
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/server/convox/shapes"
@@ -47,7 +49,7 @@ func releaseRoutes() []route {
 		},
 		{
 			method: "POST", path: "/apps/{app}/releases/{id}/promote", summary: "Deploy a release", right: rightDeploy,
-			calls: []string{"Promote"},
+			calls: []string{"Promote", "GetProposal"},
 			params: []param{
 				{name: "force", in: inForm, kind: kindBool, doc: "ignored: a new deployment always replaces the one in progress"},
 				{name: "development", in: inForm, kind: kindBool, doc: "not used"},
@@ -59,9 +61,31 @@ func releaseRoutes() []route {
 			},
 			serve: func(c *call) error {
 				_, err := c.rack.Promote(c, c.app(), c.text("id"))
+				if id := api.Rebuilding(err); id != "" {
+					err = awaitRebuild(c, id)
+				}
 				return c.okOrSilent(err)
 			},
 		},
+	}
+}
+
+// awaitRebuild waits until a proposal has built its images again and has started their deployment. Convox's clients
+// expect the app to be updating when a promotion returns.
+func awaitRebuild(c *call, id api.ProposalID) error {
+	for {
+		p, err := c.rack.Proposal(c, c.app(), id, false)
+		if err == nil {
+			err = p.Unfinished()
+		}
+		if api.Rebuilding(err) == "" && api.CodeOf(err) != api.CodeUnavailable {
+			return err
+		}
+		select {
+		case <-c.Done():
+			return err
+		case <-time.After(time.Second):
+		}
 	}
 }
 

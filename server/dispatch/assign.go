@@ -299,6 +299,9 @@ func buildAssignment(v *state.View, p *api.Process, a api.Assignment, open secre
 	a.Build = &api.BuildAssignment{ID: build.ID, Source: build.Source, Services: withCommit(build, args), Args: args,
 		Options: options, Platforms: api.Platforms(v.Nodes()), AppCreated: created, Fork: fork,
 		Pulls: releases.PullOptions(v, build)}
+	if r := secrets.Recipe; r != nil && len(r.Bases) > 0 { // a rebuild
+		a.Build.Pulls.KeptBases, a.Build.Pulls.Known = r.Bases, slices.Concat(r.Bases, a.Build.Pulls.Known)
+	}
 	a.Build.Registries, err = assignedLogins(v, p, open)
 	return a, err
 }

@@ -34,7 +34,7 @@ func (rn *Runner) plan(
 		err = planRestore(v, a, p.Change.Backup, ids, &cmd)
 		return cmd, nil, err
 	}
-	if r, cmd.Build, err = rn.proposedRelease(v, a, p, ids); err != nil {
+	if r, cmd.Build, err = rn.proposedRelease(ctx, v, a, p, ids); err != nil {
 		return cmd, nil, err
 	}
 	if p.Change.Kind != api.ProposeRelease {
@@ -78,11 +78,11 @@ func (rn *Runner) checkProposed(
 
 // proposedRelease returns the release that a proposal deploys, and its build if that is new.
 func (rn *Runner) proposedRelease(
-	v *state.View, a *api.App, p *state.Proposal, ids *api.IDs,
+	ctx context.Context, v *state.View, a *api.App, p *state.Proposal, ids *api.IDs,
 ) (*api.Release, *api.Build, error) {
 	switch p.Change.Kind {
 	case api.ProposePromotion:
-		return rn.promotedRelease(v, a, p, ids)
+		return rn.promotedRelease(ctx, v, a, p, ids)
 	case api.ProposeUpdate:
 		return rn.updatedRelease(v, a, p, ids)
 	case api.ProposeVariables:
@@ -172,7 +172,7 @@ func (rn *Runner) Describe(ctx context.Context, v *state.View, a *api.App, p *st
 		p.Summary, p.Irreversible = "restore backup "+string(c.Backup), true
 	default:
 		var err error
-		if outline, err = rn.outline(ctx, v, a, p); err != nil {
+		if outline, err = rn.outline(v, a, p); err != nil {
 			return err
 		}
 		if err := rn.describeOutline(v, a, p, outline); err != nil {
@@ -180,16 +180,22 @@ func (rn *Runner) Describe(ctx context.Context, v *state.View, a *api.App, p *st
 		}
 	}
 	cmd, r, err := rn.plan(ctx, v, a, p)
-	if err == nil && r != nil {
-		rn.describeServices(v, a, p, r)
-		p.Plan, p.Unconfirmed, err = releases.Review(v, candidate(&cmd, r), p.Consent)
+	if err != nil || r == nil {
+		return err
 	}
+	rb, err := rn.findRebuild(ctx, v, a, p, cmd.Build, r)
+	if err != nil {
+		return err
+	}
+	rn.describeServices(v, a, p, r)
+	p.Plan, p.Unconfirmed, err = releases.Review(v, rb.expected(candidate(&cmd, r)), p.Consent)
+	rb.announce(p)
 	return err
 }
 
 // outline returns a release with the build and the manifest that a proposal deploys, and with the variables that it
 // starts from.
-func (rn *Runner) outline(ctx context.Context, v *state.View, a *api.App, p *state.Proposal) (*api.Release, error) {
+func (rn *Runner) outline(v *state.View, a *api.App, p *state.Proposal) (*api.Release, error) {
 	if p.Change.Release != "" {
 		return releases.Find(v, a, string(p.Change.Release))
 	}
@@ -211,7 +217,7 @@ func (rn *Runner) outline(ctx context.Context, v *state.View, a *api.App, p *sta
 		if err != nil {
 			promoted = &api.Build{Manifest: b.Manifest} // the plan reports the error
 		}
-		p.Warnings = slices.Concat(rn.readWarnings(ctx, b), promoted.Notes)
+		p.Warnings = promoted.Notes
 		runs, _ = v.App(p.Change.From)
 		r.Build, r.Manifest, r.Services = b.ID, promoted.Manifest, b.Services
 		if active, ok := v.Release(runs.Release); ok {

@@ -1,6 +1,8 @@
 package proposals
 
 import (
+	"context"
+
 	"slipway/api"
 	"slipway/raftstore/state"
 	"slipway/server/releases"
@@ -23,8 +25,8 @@ func NewProposal(id api.ProposalID, a *api.App, by Author, change api.ProposedCh
 }
 
 // HoldBuild returns the command that ends a build: end with the plan of its deployment, or a command with a proposal if
-// the deployment must wait for gates or for consent.
-func (rn *Runner) HoldBuild(b *api.Build, end state.EndBuild) (state.Command, error) {
+// the deployment must wait for gates, for consent, or because a build argument has changed during the build.
+func (rn *Runner) HoldBuild(ctx context.Context, b *api.Build, end state.EndBuild) (state.Command, error) {
 	v := rn.cfg.Store.View()
 	a, ok := v.App(b.App)
 	if !ok || end.Deployment == nil {
@@ -34,7 +36,12 @@ func (rn *Runner) HoldBuild(b *api.Build, end state.EndBuild) (state.Command, er
 	if refused != nil {
 		return nil, refused
 	}
-	next := releases.Candidate{Release: end.Release, Images: end.Images}
+	rb, err := rn.findRebuild(ctx, v, a, &state.Proposal{}, b, end.Release)
+	if err != nil {
+		return nil, err
+	}
+	held = held || rb != nil
+	next := rb.expected(releases.Candidate{Release: end.Release, Images: end.Images})
 	plan, unconfirmed, err := releases.Review(v, next, b.Options.Consent)
 	if err != nil && b.Options.Consent == api.ConsentNone {
 		return nil, err
@@ -51,6 +58,7 @@ func (rn *Runner) HoldBuild(b *api.Build, end state.EndBuild) (state.Command, er
 	}
 	rn.describeServices(v, a, p, end.Release)
 	p.Plan, p.Consent, p.Unconfirmed = plan, b.Options.Consent, unconfirmed
+	rb.announce(p)
 	end.Deployment = nil
 	return state.HoldBuild{End: end, Proposal: *p}, nil
 }

@@ -4,9 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
-	"strings"
 
 	"slipway/api"
 	"slipway/raftstore/state"
@@ -50,6 +48,12 @@ func (rn *Runner) promotedBuild(v *state.View, a *api.App, origin *api.Build, id
 		image.Repository = string(a.Name)
 		b.Images[name] = image
 	}
+	for _, pull := range origin.Pulls { // so that a later build knows which image the app has for a tag
+		if slices.Contains(slices.Collect(maps.Values(origin.Images)), pull.Image) {
+			pull.Image.Repository = string(a.Name)
+			b.Pulls = append(b.Pulls, pull)
+		}
+	}
 	if err := releases.AdoptResources(v, b); err != nil {
 		return nil, err
 	}
@@ -60,7 +64,7 @@ func (rn *Runner) promotedBuild(v *state.View, a *api.App, origin *api.Build, id
 
 // promotedRelease returns a build with the images of another app, and its release with the app's newest variables.
 func (rn *Runner) promotedRelease(
-	v *state.View, a *api.App, p *state.Proposal, ids *api.IDs,
+	ctx context.Context, v *state.View, a *api.App, p *state.Proposal, ids *api.IDs,
 ) (*api.Release, *api.Build, error) {
 	origin, ok := v.Build(p.Build)
 	if !ok {
@@ -75,7 +79,9 @@ func (rn *Runner) promotedRelease(
 		return nil, nil, err
 	}
 	b.Author, b.Reason, b.Authors = p.Author, p.Reason, p.Authors
-	b.Reads = slices.DeleteFunc(slices.Clone(p.Warnings), func(w string) bool { return slices.Contains(b.Notes, w) })
+	if err := rn.cfg.Releases.RecordRecipe(ctx, v, rn.cfg.Content, b, origin); err != nil {
+		return nil, nil, err
+	}
 	files, err := rn.cfg.Releases.FilesOf(origin.ID, origin.Manifest, b.Images)
 	if err != nil {
 		return nil, nil, err
@@ -90,50 +96,4 @@ func (rn *Runner) promotedRelease(
 		return nil, nil, fmt.Errorf("build %s of %s cannot run with the variables of %s: %w", origin.ID, origin.App, a.Name, err)
 	}
 	return r, b, nil
-}
-
-// buildReads matches the parts of a Dockerfile that name variables: an ARG, and a mounted secret.
-var buildReads = regexp.MustCompile(`(?im)^[ \t]*ARG[ \t].*|--mount=\S*type=secret\S*`)
-
-// readWarnings says which variables of its app a build has read. Their values may be in its images.
-func (rn *Runner) readWarnings(ctx context.Context, b *api.Build) []string {
-	if b.Promoted != "" {
-		return b.Reads
-	}
-	secrets, err := rn.cfg.Secrets.Build(b)
-	if err != nil || len(secrets.Env) == 0 {
-		return nil
-	}
-	dockerfiles, err := releases.Dockerfiles(ctx, rn.cfg.Content.WalkSource, b)
-	if err != nil {
-		return []string{fmt.Sprintf("the rack cannot tell whether build %s has read variables of %s", b.ID, b.App)}
-	}
-	read := variablesRead(dockerfiles, b.Manifest, secrets.Env)
-	if len(read) == 0 {
-		return nil
-	}
-	return []string{fmt.Sprintf("build %s has read variables of %s, so its images may have their values: %s", b.ID, b.App,
-		strings.Join(read, ", "))}
-}
-
-// variablesRead returns the variables that Dockerfiles name, and those that a manifest gives to their arguments.
-func variablesRead(dockerfiles, manifest string, env map[string]string) (read []string) {
-	dockerfiles = strings.NewReplacer("\\\r\n", " ", "\\\n", " ").Replace(dockerfiles)
-	words := func(text string) []string {
-		return strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" \t\r=,\"'${}:[]/", r) })
-	}
-	named := words(strings.Join(buildReads.FindAllString(dockerfiles, -1), " "))
-	found := slices.Clone(named)
-	for line := range strings.Lines(manifest) {
-		if all := words(strings.TrimSpace(line)); strings.Contains(line, "$") &&
-			slices.ContainsFunc(all, func(word string) bool { return slices.Contains(named, word) }) {
-			found = append(found, all...)
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(env)) {
-		if slices.Contains(found, name) {
-			read = append(read, name)
-		}
-	}
-	return read
 }

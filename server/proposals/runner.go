@@ -111,7 +111,13 @@ func (rn *Runner) nextStep(v *state.View, p *state.Proposal) gateWork {
 	}
 	closed := slices.DeleteFunc(v.Gates(p, rn.cfg.Now()), func(g api.Gate) bool { return g.Open })
 	test, known := v.Process(p.Test)
+	rebuilt := rebuildOf(v, p)
 	switch {
+	case rebuilt != nil && rebuilt.Status == api.BuildFailed:
+		return command(state.EndProposal{Proposal: p.Key(), Status: api.ProposalFailed,
+			Cause: fmt.Sprintf("build %s has failed: %s", rebuilt.ID, rebuilt.Failure)})
+	case rebuilt != nil && !rebuilt.Status.Ended():
+		return nil
 	case len(closed) == 0 && !rn.waitIsConfirmed(v, p):
 		return nil
 	case len(closed) == 0:
@@ -127,6 +133,8 @@ func (rn *Runner) nextStep(v *state.View, p *state.Proposal) gateWork {
 		return orFail(rn.beginTest)
 	case closed[0].Name != api.GateBackup: // which is the last
 		return nil
+	case p.Backup == "" && rebuilt == nil && p.Plan.Rebuilds(): // the backup should be as recent as possible
+		return orFail(rn.rebuildFirst)
 	case p.Backup == "" && len(v.BackupsRunning(a.Name)) > 0:
 		return nil
 	case p.Backup == "":
@@ -237,22 +245,56 @@ func (rn *Runner) backUpFirst(ctx context.Context, v *state.View, a *api.App, p 
 	return err
 }
 
-// carryOut makes the change of a proposal, in the name of its author.
+// rebuildFirst starts the rebuild of a proposal, or its backup if it no longer needs one.
+func (rn *Runner) rebuildFirst(ctx context.Context, v *state.View, a *api.App, p *state.Proposal) error {
+	cmd, r, err := rn.plan(ctx, v, a, p)
+	if err != nil {
+		return err
+	}
+	if rb, err := rn.findRebuild(ctx, v, a, p, cmd.Build, r); err != nil {
+		return err
+	} else if rb != nil {
+		return rn.beginRebuild(ctx, p, rb)
+	}
+	return rn.backUpFirst(ctx, v, a, p)
+}
+
+// carryOut makes the change of a proposal, in the name of its author. If its images must be built again, it starts that
+// build instead.
 func (rn *Runner) carryOut(ctx context.Context, v *state.View, a *api.App, p *state.Proposal) error {
 	cmd, r, err := rn.plan(ctx, v, a, p)
-	if err == nil && r != nil {
+	if err != nil {
+		return err
+	}
+	var rb *rebuild
+	if r != nil {
 		if reference := sharedSince(v, a, p, r); reference != "" && a.Pipeline != nil && a.Pipeline.Approval {
 			return rn.proposeAsRack(ctx, state.EndProposal{Proposal: p.Key(), Status: api.ProposalStale,
 				Cause: reference + " has a new value, which the approval does not cover"})
 		}
-		cmd.Deployment.Deployment.Plan, err = finalPlan(v, p, candidate(&cmd, r))
+		rb, err = rn.findRebuild(ctx, v, a, p, cmd.Build, r)
 	}
-	if origin, ok := v.Build(p.Build); err == nil && ok && cmd.Build != nil && p.Trial == nil {
+	if rb != nil {
+		made := rebuildOf(v, p)
+		if made == nil {
+			return rn.beginRebuild(ctx, p, rb)
+		}
+		err = rn.useRebuilt(&cmd, p, rb, made)
+		r = cmd.Release
+	}
+	if err == nil && r != nil {
+		cmd.Deployment.Deployment.Plan, err = finalPlan(v, p, candidate(&cmd, r))
+		rb.mark(cmd.Deployment.Deployment.Plan, true)
+	}
+	if origin, ok := v.Build(p.Build); err == nil && ok && p.Change.Kind == api.ProposePromotion {
 		err = rn.cfg.Content.CopyImages(ctx, p.Change.From, origin, cmd.Build)
 	}
 	if err == nil {
 		_, err = term.Propose(ctx, rn.cfg.Store,
 			state.Entry{At: rn.cfg.Now(), Actor: p.Author, Reason: p.Reason, Command: cmd})
+	}
+	if err == nil && rb != nil && p.Change.Kind == api.ProposeRelease {
+		err = rn.cfg.Calls.CarryPending(ctx, p.Author, p.Change.Release, r.ID)
 	}
 	return err
 }

@@ -4,7 +4,7 @@ import (
 	"archive/tar"
 	"cmp"
 	"context"
-	"fmt"
+	"errors"
 	"io"
 	"path"
 	"regexp"
@@ -18,8 +18,14 @@ import (
 // dockerfileMax is the size of the largest Dockerfile that builders read.
 const dockerfileMax = 2 << 20
 
+// SeeEntry reads one entry of a source.
+type SeeEntry = func(*tar.Header, io.Reader) error
+
 // WalkSource calls see for each entry of a stored source.
-type WalkSource func(ctx context.Context, digest string, see func(*tar.Header, io.Reader) error) error
+type WalkSource func(ctx context.Context, digest string, see SeeEntry) error
+
+// errAllFound ends the walk through a source, whose rest may be large.
+var errAllFound = errors.New("all Dockerfiles are found")
 
 // Dockerfiles returns the text of all Dockerfiles of a build; "" if it has none.
 func Dockerfiles(ctx context.Context, walk WalkSource, b *api.Build) (string, error) {
@@ -39,10 +45,15 @@ func Dockerfiles(ctx context.Context, walk WalkSource, b *api.Build) (string, er
 		}
 		text, err := io.ReadAll(textfile.NewReader(io.LimitReader(content, dockerfileMax)))
 		texts = append(texts, string(text))
+		if err == nil && len(texts) == len(wanted) {
+			return errAllFound
+		}
 		return err
 	})
-	if err == nil && len(texts) < len(wanted) {
-		err = fmt.Errorf("the source of build %s lacks a Dockerfile", b.ID)
+	if errors.Is(err, errAllFound) {
+		err = nil
+	} else if err == nil {
+		err = api.Errorf(api.CodeInvalid, "the source of build %s lacks a Dockerfile", b.ID)
 	}
 	return strings.Join(texts, "\n"), err
 }

@@ -207,6 +207,9 @@ func (s CLI) waitForApp(ctx context.Context, rack *client.Client, app api.AppNam
 			return s.attachDeployment(ctx, rack, app, PromoteFlags{Wait: true})
 		}
 	}
+	if found, err := s.attachRebuild(ctx, rack, app, PromoteFlags{Wait: true}); found || err != nil {
+		return err
+	}
 	var info api.AppInfo
 	work := &shell.Work{What: "app " + string(app), Then: "see: slipway status"}
 	err = s.Await(ctx, work, time.Second, func() (done bool, err error) {

@@ -139,6 +139,9 @@ func (s CLI) attachDeployment(ctx context.Context, rack *client.Client, app api.
 		}
 		return s.AfterBuild(ctx, rack, app, b, p)
 	}
+	if found, err := s.attachRebuild(ctx, rack, app, p); found || err != nil {
+		return err
+	}
 	return s.WatchDeployment(ctx, rack, app, "", p.id)
 }
 

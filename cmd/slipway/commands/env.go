@@ -219,7 +219,7 @@ func (s CLI) adviseDeployment(ctx context.Context, rack *client.Client, app api.
 	switch {
 	case behind:
 		next = fmt.Sprintf("promote v%d", r.Number)
-	case r.Build == "" || len(details.Rebuild) > 0 || details.FailedCommit != nil:
+	case r.Build == "" || details.FailedCommit != nil:
 		next = deployCommandOf(ctx, rack, app)
 	}
 	fmt.Fprintf(s.Err, "Deploy it with: slipway %s -a %s\n", next, app)
@@ -237,8 +237,7 @@ func deployCommandOf(ctx context.Context, rack *client.Client, app api.AppName) 
 	return "deploy"
 }
 
-// deployEnv deploys a release with changed variables. If its images depend on them, it builds them again first, unless
-// the user has named a build or does not wait. The promotion then has a note about the images.
+// deployEnv deploys a release with changed variables.
 func (s CLI) deployEnv(ctx context.Context, rack *client.Client, app api.AppName, id api.ReleaseID, f envFlags) error {
 	r, err := rack.Release(ctx, app, string(id))
 	if err != nil {
@@ -250,31 +249,11 @@ func (s CLI) deployEnv(ctx context.Context, rack *client.Client, app api.AppName
 	} else if err := s.printNewerBuild(ctx, rack, app, r); err != nil {
 		return err
 	}
-	p := PromoteFlags{Wait: f.wait, id: f.id}
-	if len(r.Rebuild) == 0 || !f.wait || f.parent() != "" {
-		return s.promote(ctx, rack, app, string(id), p)
-	}
-	s.Say("Building again, because the Dockerfile reads %s.", strings.Join(r.Rebuild, ", "))
-	var b api.BuildInfo
-	err = s.withConsent(ctx, func(ctx context.Context) (err error) {
-		b, err = rack.Rebuild(ctx, app, id)
-		return err
-	})
-	if err == nil {
-		b, err = s.followBuild(ctx, rack, app, b)
-	}
-	if err != nil {
-		return err
-	}
-	return s.AfterBuild(ctx, rack, app, b, p)
+	return s.promote(ctx, rack, app, string(id), PromoteFlags{Wait: f.wait, id: f.id})
 }
 
-// warnOfVariables warns of variables that were just set, and that need a build, hide a resource or reach no service.
+// warnOfVariables warns of variables that were just set, and that hide a resource or reach no service.
 func (s CLI) warnOfVariables(r api.ReleaseInfo, set map[string]string) {
-	if len(r.Rebuild) > 0 {
-		fmt.Fprintf(s.Err, "WARNING: the Dockerfile reads %s, so the change needs a new build\n",
-			strings.Join(r.Rebuild, ", "))
-	}
 	for _, v := range r.Supplied {
 		if _, isSet := set[v.Name]; isSet && v.Warning() != "" {
 			fmt.Fprintf(s.Err, "WARNING: %s\n", shell.OneLine(v.Warning()))

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -123,7 +122,6 @@ func (s CLI) awaitSharedEnv(ctx context.Context, rack *client.Client, team api.T
 	if _, err := look(); err != nil || len(now.Apps) == 0 {
 		return err
 	}
-	defer s.warnOfOldImages(ctx, rack, now.Apps)
 	return s.LongStep("Deploying the apps that use "+reference, func(a *shell.Activity) (string, error) {
 		work := &shell.Work{What: "the rollout of " + reference, Then: shell.Continues("rollout", "env shared")}
 		err := s.Await(ctx, work, 250*time.Millisecond, func() (bool, error) {
@@ -139,14 +137,4 @@ func (s CLI) awaitSharedEnv(ctx context.Context, rack *client.Client, team api.T
 		}
 		return "", err
 	})
-}
-
-// warnOfOldImages names the apps whose images were built with the old value of a variable.
-func (s CLI) warnOfOldImages(ctx context.Context, rack *client.Client, apps []api.AppName) {
-	for _, app := range apps {
-		if r, err := rack.Release(ctx, app, ""); err == nil && len(r.Rebuild) > 0 {
-			s.Say("warning: the images of %s still have the old value of %s, which its Dockerfile reads with ARG; "+
-				"deploy its source again", app, strings.Join(r.Rebuild, ", "))
-		}
-	}
 }

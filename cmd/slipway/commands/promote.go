@@ -47,6 +47,8 @@ func (s CLI) newPromoteCommand() *cobra.Command {
 			"`slipway rollback` instead.\n\n" +
 			"With --from, the command deploys the images that another app is running, such\n" +
 			"as your staging app, with this app's environment variables.\n\n" +
+			"If a variable that the Dockerfile reads with ARG differs from the value in the\n" +
+			"images, the rack first rebuilds them from the same source and base images.\n\n" +
 			"If the app has gates that are not yet satisfied (see `slipway pipeline`), the\n" +
 			"deployment waits as a proposal and the command exits with code 3.\n\n" +
 			"During a canary deployment, --continue skips the remaining wait and moves the\n" +
@@ -87,15 +89,22 @@ func (s CLI) promote(ctx context.Context, rack *client.Client, app api.AppName, 
 		promote = rack.PromoteRehearsed
 	}
 	var d api.Deployment
+	var rebuilding api.ProposalID
 	err := s.detail("Promoting "+what, func() (_ string, err error) {
 		err = s.withConsent(ctx, func(ctx context.Context) (err error) {
 			d, err = promote(ctx, app, release)
 			return err
 		})
+		if rebuilding = api.Rebuilding(err); rebuilding != "" {
+			return string(rebuilding), nil
+		}
 		return string(d.ID), err
 	})
 	if err != nil {
 		return err
+	}
+	if rebuilding != "" {
+		return s.followProposal(ctx, rack, app, rebuilding, p)
 	}
 	return s.afterPromotion(ctx, rack, app, d, p)
 }

@@ -170,26 +170,17 @@ const proposalPoll = 250 * time.Millisecond
 func (s CLI) followProposal(
 	ctx context.Context, rack *client.Client, app api.AppName, id api.ProposalID, flags PromoteFlags,
 ) error {
-	var p api.Proposal
-	said := ""
-	work := proposalWork(app, "proposal", id)
-	err := s.Await(ctx, work, proposalPoll, func() (_ bool, err error) {
-		if p, err = rack.Proposal(ctx, app, id, false); err != nil {
-			return false, err
+	p, err := s.awaitProposal(ctx, rack, app, id, flags.Wait, "")
+	if err == nil && flags.Wait && p.Rebuild != "" {
+		if err = s.followRebuild(ctx, rack, &p); err == nil {
+			p, err = s.awaitProposal(ctx, rack, app, id, true, p.Rebuild)
 		}
-		i := slices.IndexFunc(p.Gates, func(g api.Gate) bool { return !g.Open })
-		if p.Status != api.ProposalWaiting || i >= 0 && (!flags.Wait || p.Closed(api.GateApproval) ||
-			p.Closed(api.GateFreeze) || p.Closed(api.GateWait) || p.Closed(api.GateReceipt)) {
-			return true, nil
-		}
-		if i >= 0 && p.Gates[i].Text != said {
-			said = p.Gates[i].Text
-			s.Say("Waiting: %s", shell.OneLine(said))
-		}
-		return false, nil
-	})
+	}
 	if err != nil {
 		return err
+	}
+	if api.Rebuilding(p.Unfinished()) != "" {
+		return s.leaveRebuild(&p, flags)
 	}
 	if err := p.Unfinished(); err != nil {
 		if p.Plan.Destructive() {
@@ -205,4 +196,27 @@ func (s CLI) followProposal(
 		return err
 	}
 	return s.afterPromotion(ctx, rack, app, d, flags)
+}
+
+// awaitProposal waits until a proposal has ended, needs a person or a time, or has started another build than seen.
+func (s CLI) awaitProposal(
+	ctx context.Context, rack *client.Client, app api.AppName, id api.ProposalID, wait bool, seen api.BuildID,
+) (p api.Proposal, err error) {
+	said := ""
+	err = s.Await(ctx, proposalWork(app, "proposal", id), proposalPoll, func() (_ bool, err error) {
+		if p, err = rack.Proposal(ctx, app, id, false); err != nil {
+			return false, err
+		}
+		i := slices.IndexFunc(p.Gates, func(g api.Gate) bool { return !g.Open })
+		if p.Status != api.ProposalWaiting || p.Rebuild != seen || i >= 0 && (!wait || p.Closed(api.GateApproval) ||
+			p.Closed(api.GateFreeze) || p.Closed(api.GateWait) || p.Closed(api.GateReceipt)) {
+			return true, nil
+		}
+		if i >= 0 && p.Gates[i].Name != api.GateBuild && p.Gates[i].Text != said {
+			said = p.Gates[i].Text
+			s.Say("Waiting: %s", shell.OneLine(said))
+		}
+		return false, nil
+	})
+	return p, err
 }

@@ -125,6 +125,10 @@ func deployClone(v *state.View, c *state.Clone, b *api.Build) CloneStep {
 	a, _ := v.App(c.App)
 	d, deployed := v.Deployment(a.Deployment)
 	switch {
+	case !deployed && slices.ContainsFunc(v.Proposals(c.App), func(p *state.Proposal) bool {
+		return p.Status == api.ProposalWaiting && p.Plan.Rebuilds()
+	}):
+		return CloneStep{}
 	case !deployed:
 		return CloneStep{Deploy: b.Release}
 	case !d.Status.Ended():
