@@ -370,3 +370,14 @@ Dockerfile FROM node:20-bullseye\nRUN apt-get install -y cron\nCOPY . .\nEXPOSE 
 		t.Errorf("%q", got)
 	}
 }
+
+func TestAWorkerSeesTheDataOfWeb(t *testing.T) {
+	a := apps(t)["a worker of a Procfile shares the volumes of web, which keep their names"]
+	p, err := Look(a.files, a.options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(p.Services) != 2 || len(p.Shared) != 2 || !slices.Equal(p.Services[0].Volumes, p.Services[1].Volumes) {
+		t.Errorf("the services do not share both volumes:\n%s", p.Manifest())
+	}
+}

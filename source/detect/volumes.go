@@ -5,6 +5,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"slipway/internal/volumename"
 )
 
 // dataDir is where an app gets a volume for SQLite.
@@ -69,19 +71,28 @@ func giveTo(user string, dirs []string) string {
 	return when(all != "", "RUN mkdir -p "+all+" && chown -R "+user+" "+all+"\n")
 }
 
-// shareVolumes gives workers the volumes of web, which have its database or its uploads.
+// shareVolumes gives the volumes of web, which have its database or its uploads, to the other services that are built
+// from the source. A volume keeps its name, and so the data that web has in it.
 func (l *detector) shareVolumes() {
-	if len(l.workers) == 0 && !l.sqlite || len(l.Services) == 1 {
+	web := &l.Services[0]
+	var sharers []*Service
+	for i := range l.Services[1:] {
+		// A service that has disks of its own on another platform keeps to them, unless its framework needs those of web.
+		if s := &l.Services[i+1]; s.Image == "" && (len(s.Volumes) == 0 || len(l.workers) > 0 || l.sqlite) {
+			sharers = append(sharers, s)
+		}
+	}
+	if len(sharers) == 0 {
 		return
 	}
-	for _, v := range l.Services[0].Volumes {
-		name, _, named := strings.Cut(v, ":")
-		if !named {
-			continue
+	for i, v := range web.Volumes {
+		if !strings.Contains(v, ":") {
+			v = volumename.OfPath(v) + ":" + v
 		}
-		l.Shared = append(l.Shared, name)
-		for i := range l.Services[1:] {
-			if s := &l.Services[i+1]; !slices.Contains(s.Volumes, v) {
+		name, dir, _ := strings.Cut(v, ":")
+		web.Volumes[i], l.Shared = v, append(l.Shared, name)
+		for _, s := range sharers {
+			if !slices.ContainsFunc(s.Volumes, func(own string) bool { return mountPath(own) == dir }) {
 				s.Volumes = append(s.Volumes, v)
 			}
 		}
