@@ -157,8 +157,8 @@ func (c *converter) mountVolume(t *draft.Table, volume string, v types.ServiceVo
 	t.Add("volumes", draft.Scalar(entry))
 }
 
-// mountFiles mounts files of the release. A mount that is not read-only is a copy that the process can write to:
-// see whyCopied. The entrypoints of databases also change the owner of their settings.
+// mountFiles mounts files of the release. A mount that is not read-only is a copy that the process can write to,
+// because the entrypoints of databases change the owner of their settings.
 func (c *converter) mountFiles(t *draft.Table, p *hostPath, v types.ServiceVolumeConfig) {
 	if mount := mountConfig(t, c.config(p.rel, "file", p.rel), v.Target); !v.ReadOnly {
 		mount.Flag("writable", true)

@@ -65,7 +65,7 @@ func (c *converter) findPaths() {
 	for _, source := range sortedKeys(c.paths) { // a directory comes before what is in it
 		if p := c.paths[source]; p.rel == "" {
 			c.decideOutside(source, p)
-		} else {
+		} else if !c.refuseSQLite(source, p) {
 			c.decide(p)
 			c.rememberRooted(p)
 		}
@@ -139,10 +139,9 @@ func (c *converter) decide(p *hostPath) {
 	case !p.written && (wasFiles || above == "" && (found.isFile || found.fits() || found.tracked)):
 		c.sendFiles(at, p)
 	default:
-		if why := c.whyCopied(p, found, wasFiles); why != "" {
-			c.warn(at, "each process gets a copy of %s, and what it writes there is LOST when it ends, because %s; "+
-				"if it is only read, add :ro", p.key(), why)
-			c.sendFiles(at, p)
+		if why, remedy := c.whyNotKept(p, found, wasFiles); why != "" {
+			c.problem(c.in(p.writer, "volumes", p.writes), "service %s: what it writes to %s cannot be kept, because %s. "+
+				"If it only reads there, add :ro; otherwise, %s", p.writer, p.key(), why, remedy)
 			return
 		}
 		c.newVolume(at, p, found, above)

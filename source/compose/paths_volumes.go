@@ -113,9 +113,6 @@ func (c *converter) noteSent(at place, p *hostPath, verb string) {
 	}
 	c.note(at, "%s %s the volume %s, which keeps what is written; each deployment copies the source's changes into it",
 		p.key(), verb, volumeName(p.volume))
-	if p.written && c.look(p.rel).isFile && dataFile.MatchString(path.Base(p.rel)) {
-		c.warn(at, "only the file %s is kept, not a journal beside it; if it is a database, mount its directory", p.key())
-	}
 }
 
 // isSent reports whether the source's files at a path go into its volume.
@@ -176,16 +173,17 @@ func (c *converter) placeAbove(p *hostPath, found content) string {
 	return ""
 }
 
-// whyCopied returns why a writable path with files cannot become a volume, or "".
-func (c *converter) whyCopied(p *hostPath, found content, wasFiles bool) string {
+// whyNotKept returns why a writable path with files cannot become a volume, or "", and what to do about it.
+func (c *converter) whyNotKept(p *hostPath, found content, wasFiles bool) (why, remedy string) {
 	switch {
 	case !found.isFile && !found.isSource() && !wasFiles:
 	case slices.ContainsFunc(p.users, func(name string) bool { return isGlobal(c.project.Services[name]) }):
-		return "a service that runs on every node cannot share a volume"
+		return "a service that runs on every node cannot share a volume", "remove mode: global"
 	case wasFiles && !c.joinUsers(p, found):
-		return "its services already have separate volumes, which cannot be joined"
+		return "its services already have separate volumes, which cannot be joined",
+			"give each service a directory of its own"
 	}
-	return ""
+	return "", ""
 }
 
 // joinUsers puts the services that mount a path into one group, unless they have data in several. The rack keeps the
