@@ -220,6 +220,7 @@ func New(cfg Config) (*Agent, error) {
 			Log: cfg.Log, Users: cfg.Users, Kernel: cfg.Node.Attributes["kernel"],
 			Dir: cfg.Dir, Runtime: cfg.Runtime, Networks: cfg.Networks, Logs: cfg.Logs, Privileged: cfg.Privileged,
 			Devices:     cfg.Node.Devices,
+			Strays:      strays.Store(filepath.Join(cfg.Dir, "strays")),
 			Memory:      cfg.Node.Capacity.Memory - cfg.Node.Reserved.Memory,
 			Note:        func(id api.ProcessID, text string) { cfg.Observer.Note(id, text) },
 			Fetch:       fetcher(cfg.Server),
@@ -235,8 +236,8 @@ func New(cfg Config) (*Agent, error) {
 		crowded: make(chan struct{}, 1),
 		detach:  make(chan struct{}, 1), detached: make(chan struct{}), pathsChanged: make(chan struct{}, 1),
 	}
-	a.strays = &strayKeeper{store: strays.Store(filepath.Join(cfg.Dir, "strays")), dirs: cfg.Disks.LayerDirs, log: cfg.Log,
-		image: cfg.Runtime.Image, volumeDir: a.engine.VolumePath}
+	a.strays = &strayKeeper{store: a.engine.Strays, dirs: cfg.Disks.LayerDirs, log: cfg.Log,
+		image: cfg.Runtime.Image, volumeDir: a.engine.VolumePath, mounted: a.engine.Mounted}
 	a.files = files.New(files.Config{Dir: filepath.Join(cfg.Dir, "volumes"), Freezer: cfg.Runtime, Users: a.usersOf,
 		Starting: a.isStarting, Pull: a.pull, Strays: a.strays.store})
 	a.space.measured = make(chan []fileSystem, 1)

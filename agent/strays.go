@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"slices"
 	"sync/atomic"
@@ -33,8 +34,10 @@ type strayKeeper struct {
 	image func(ctx context.Context, ref string) (runtime.ImageInfo, error)
 	// volumeDir returns the directory of a volume on the node.
 	volumeDir func(*api.Assignment, api.Volume) string
-	log       *slog.Logger
-	short     atomic.Bool // a disk is nearly full
+	// mounted returns the directory of the node that has a path of a process; "" if that is in its container.
+	mounted func(a *api.Assignment, at string) (dir, inside string)
+	log     *slog.Logger
+	short   atomic.Bool // a disk is nearly full
 }
 
 // concerns reports whether a process can have strays: it is a copy that has served.
@@ -90,6 +93,7 @@ func pathsOf(all []api.Stray) (paths []string) {
 
 // keep keeps the strays of a process that has ended, before its container is removed.
 func (k *strayKeeper) keep(ctx context.Context, a *api.Assignment, s *api.ProcessReport) []api.Stray {
+	unused := k.leave(ctx, a)
 	ctx, cancel := context.WithTimeout(ctx, engineMax)
 	defer cancel()
 	found, layer := k.find(ctx, a, s)
@@ -100,7 +104,49 @@ func (k *strayKeeper) keep(ctx context.Context, a *api.Assignment, s *api.Proces
 	} else {
 		k.save(ctx, a.App, a.Process, layer, found)
 	}
-	return found
+	found = append(unused, found...)
+	return found[:min(len(found), api.StraysMax)]
+}
+
+// leave sets aside the files that new volumes get from a process that has ended. It returns those that will not reach
+// their volume. If it fails, the files are kept like other strays, and the volume takes them from there.
+func (k *strayKeeper) leave(ctx context.Context, a *api.Assignment) (unused []api.Stray) {
+	if a.Handover == nil {
+		return nil
+	}
+	// A volume that is mounted in another one gets its files first.
+	paths := slices.SortedFunc(slices.Values(a.Handover.Leave), func(x, y api.Leave) int {
+		return len(y.Path) - len(x.Path)
+	})
+	for _, at := range paths {
+		files := strays.Files{Store: k.store, App: a.App, Process: a.Process, Path: at.Path}
+		if err := k.leaveFiles(ctx, a, files); err != nil {
+			k.log.Error("files for a new volume not set aside", "process", a.Process, "path", at.Path, "err", err)
+			unused = append(unused, api.Stray{Path: at.Path, Lost: fmt.Sprintf("some files may be missing: %.150s", err)})
+		} else if !at.Elsewhere {
+			continue
+		} else if stray, ok := files.Stray(); ok {
+			unused = append(unused, stray)
+		}
+	}
+	return unused
+}
+
+func (k *strayKeeper) leaveFiles(ctx context.Context, a *api.Assignment, files strays.Files) (err error) {
+	if dir, inside := k.mounted(a, files.Path); dir != "" {
+		return files.LeaveMounted(dir, inside)
+	}
+	ctx, cancel := context.WithTimeout(ctx, engineMax)
+	defer cancel()
+	var l strays.Layer
+	if l.Written, l.Image, err = k.dirs(ctx, a.Process); err != nil {
+		return err
+	}
+	var mountPoints []string
+	for _, f := range a.Spec.Files {
+		mountPoints = append(mountPoints, f.Path)
+	}
+	return files.Leave(l, mountPoints)
 }
 
 // save stores all that a process has written. found is the part that is reported.

@@ -53,6 +53,8 @@ type Assignment struct {
 	Volumes string `json:"volumes,omitempty"`
 	// VolumeState is nil if it has no volumes, or the rack has no records of them yet.
 	VolumeState *VolumeState `json:"volume_state,omitempty"`
+	// Handover is nil unless files move between the container of an old copy and a new volume.
+	Handover *Handover `json:"handover,omitempty"`
 }
 
 // BuildAssignment is what a build process needs in addition to its image.

@@ -97,6 +97,9 @@ type Spec struct {
 	// Connect, if it is set, returns what replaces Network. Create makes the file system meanwhile, and fails with its
 	// error. Create may call it more than once, but never after it has returned.
 	Connect func() (Network, error)
+	// Preload, if it is set, writes files into the container's own file system before it starts. root is where that is
+	// mounted on the host meanwhile. Owners are those that the container will see.
+	Preload func(root string) error
 	Mounts  []Mount
 	Files   []File
 	// Devices are absolute paths of device nodes on the host, or of links to them. The process sees them at the same

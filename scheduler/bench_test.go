@@ -252,6 +252,8 @@ func (r *largeRack) Node(id api.NodeID) (*api.Node, bool) {
 func (r *largeRack) Build(api.BuildID) (*api.Build, bool) { return nil, false }
 
 // RecordedVolumes implements State.
+func (r *largeRack) HandoverNode(api.ServiceKey, api.ReleaseID, int) api.NodeID { return "" }
+
 func (r *largeRack) Returns(api.ServiceKey, api.NodeID, api.Kind) bool { return false }
 
 func (r *largeRack) RecordedVolumes(api.ServiceKey) []*api.VolumeRecord { return nil }

@@ -186,6 +186,9 @@ func (d *diff) request(s State, spec *api.ServiceSpec, release api.ReleaseID) *r
 		q.volumeNode = volumeNode(s, d.svc.Key, spec)
 		q.returns = s.Returns(spec.HomeIn(d.svc.Key.App), q.volumeNode, api.KindService)
 	}
+	if q.volumeNode == "" {
+		q.volumeNode = s.HandoverNode(d.svc.Key, release, 1)
+	}
 	return q
 }
 

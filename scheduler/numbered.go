@@ -52,6 +52,9 @@ func (r *run) number(
 		r.holdBack(slot, at, h, waiting)
 		return
 	}
+	if home == "" {
+		home = r.state.HandoverNode(d.svc.Key, release, slot)
+	}
 	q := d.request(r.state, spec, release)
 	q.volumeNode, q.returns = home, r.state.Returns(d.svc.Key, home, api.KindService)
 	nodes := newSearch(r.cluster, r.cluster.shapeOf(r.state, spec, q.ask), q)

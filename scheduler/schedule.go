@@ -38,6 +38,8 @@ type State interface {
 	RecordedVolumes(k api.ServiceKey) []*api.VolumeRecord
 	// Sharers returns the services that keep their volumes in a home, see api.ServiceSpec.Home.
 	Sharers(home api.ServiceKey) []*api.ServiceSpec
+	// HandoverNode returns the node with the files of old copies that a new process must start with; "" for none.
+	HandoverNode(k api.ServiceKey, release api.ReleaseID, slot int) api.NodeID
 	// Returns reports whether a process may start on a node that is cordoned or drains, because its data are there.
 	Returns(home api.ServiceKey, node api.NodeID, kind api.Kind) bool
 	// TeamOf returns the team of an app; nil for none.
@@ -328,7 +330,9 @@ func (r *run) pending(p *api.Process) {
 		one.HostPorts = nil // only copies of the service get its ports
 		q.spec = &one
 		if keepsData(spec) {
-			q.volumeNode = r.lentNode(p.Key(), spec)
+			if q.volumeNode = r.lentNode(p.Key(), spec); q.volumeNode == "" && spec.LendsVolumes() {
+				q.volumeNode = r.state.HandoverNode(p.Key(), p.Release, api.LentSlot)
+			}
 			r.together(q)
 			q.returns = r.state.Returns(spec.HomeIn(p.App), q.volumeNode, p.Kind)
 		}

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"slipway/agent/memory"
+	"slipway/agent/strays"
 	"slipway/api"
 	"slipway/runtime"
 )
@@ -60,6 +61,7 @@ type Config struct {
 	// Privileged allows privileged containers and added capabilities. The operator of the pool decides.
 	Privileged bool
 	Users      *Users
+	Strays     strays.Store // has the files that go into new volumes
 	Log        *slog.Logger // may be nil
 }
 
@@ -70,6 +72,7 @@ type Engine struct {
 	starts       starts
 	nfs          mounter
 	seeding      sync.Mutex                        // several services may share a new volume
+	taking       sync.Mutex                        // held while a volume takes the files of old copies
 	restarted    sync.Map                          // has the IDs of the processes that restart in place
 	syncUsers    map[api.ProcessID]*api.Assignment // the processes whose volumes follow the source; guarded by seeding
 }
@@ -95,6 +98,9 @@ func (c *Engine) Pull(ctx context.Context, a *api.Assignment) error {
 // Remove deletes. If the engine does not answer, it may still have a container that runs, so the process keeps its
 // grant.
 func (c *Engine) Create(ctx context.Context, a *api.Assignment) (addr string, err error) {
+	if err := c.awaitDonors(ctx, a); err != nil { // before it counts as starting, which would delay their removal
+		return "", err
+	}
 	defer c.starts.begin()()
 	defer func() {
 		if err != nil && api.CodeOf(err) != api.CodeUnavailable && !c.restarts(a.Process) {
@@ -112,6 +118,9 @@ func (c *Engine) Create(ctx context.Context, a *api.Assignment) (addr string, er
 	if err := c.expect(a); err != nil {
 		return "", err
 	}
+	if err := c.expectNew(a); err != nil {
+		return "", err
+	}
 	defer func() {
 		if err != nil && !c.restarts(a.Process) {
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopSlack)
@@ -126,6 +135,7 @@ func (c *Engine) Create(ctx context.Context, a *api.Assignment) (addr string, er
 	if err != nil {
 		return "", err
 	}
+	spec.Preload = c.takeBack(a)
 	spec.Connect = func() (network runtime.Network, err error) {
 		if network, addr, err = c.Networks.Add(ctx, a); err != nil {
 			err = fmt.Errorf("network: %w", err)
@@ -143,6 +153,9 @@ func (c *Engine) Create(ctx context.Context, a *api.Assignment) (addr string, er
 		return "", fmt.Errorf("create container of process %s: %w", a.Process, err)
 	}
 	c.openVolumes(a)
+	if err := c.takeOldFiles(a); err != nil {
+		return "", errors.Join(err, c.Runtime.Remove(ctx, a.Process))
+	}
 	if err := c.limitVolumes(ctx, a); err != nil && c.Log != nil { // it is better to run without a limit
 		c.Log.Warn("storage is not a limit", "process", a.Process, "err", err)
 	}

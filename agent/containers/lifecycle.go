@@ -66,10 +66,11 @@ func (c *Engine) createInit(ctx context.Context, a *api.Assignment) (err error) 
 	if err := c.Runtime.Create(ctx, s); err != nil {
 		return fmt.Errorf("create init container of process %s: %w", a.Process, err)
 	}
-	if a.Spec.InitContainer.MountsVolumes() {
-		c.openVolumes(a)
+	if !a.Spec.InitContainer.MountsVolumes() {
+		return nil
 	}
-	return nil
+	c.openVolumes(a)
+	return c.takeOldFiles(a)
 }
 
 // claimVolumes makes the checks of Create for an init container, which uses the volumes before the main container does.
@@ -79,7 +80,13 @@ func (c *Engine) claimVolumes(ctx context.Context, a *api.Assignment) error {
 			return err
 		}
 	}
-	return c.expect(a)
+	if err := c.awaitDonors(ctx, a); err != nil {
+		return err
+	}
+	if err := c.expect(a); err != nil {
+		return err
+	}
+	return c.expectNew(a)
 }
 
 // initMounts returns the volumes and the other directories of an init container.

@@ -60,14 +60,15 @@ func syncedVolumes(a *api.Assignment) []api.Volume {
 	return slices.DeleteFunc(slices.Clone(a.Spec.Volumes), func(v api.Volume) bool { return v.Sync == "" || v.Seed == "" })
 }
 
-// Conflicts returns warnings about the files in a process's volumes that both the app and the source have changed.
+// Conflicts returns warnings about the files in a process's volumes that both the app and the source have changed, and
+// about the files of old copies that its volumes could not take.
 func (c *Engine) Conflicts(a *api.Assignment) (warnings []string) {
 	for _, v := range syncedVolumes(a) {
 		for _, note := range volumesync.Notes(c.pathOf(a, v)) {
 			warnings = append(warnings, "volume "+v.Name+": "+note)
 		}
 	}
-	return warnings
+	return append(warnings, c.refusedFiles(a)...)
 }
 
 // beginSync records that a process needs the files of its release.

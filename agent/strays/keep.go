@@ -62,7 +62,7 @@ func unshift(dir, written string) error {
 // Place gives a stray another name. of is APP/PROCESS.
 func (s Store) Place(of, stray, to string) error {
 	found := false
-	for _, dir := range []string{of, of + restSuffix} {
+	for _, dir := range []string{of, of + restSuffix, of + leftName(stray)} {
 		from := filepath.Join(string(s), dir, filepath.Clean("/"+stray))
 		if _, err := os.Lstat(from); err != nil {
 			continue

@@ -25,17 +25,23 @@ func (e *Engine) fill(ctx context.Context, s *runtime.Spec) error {
 			return fmt.Errorf("volume at %s: copy what the image has there: %w", m.Target, err)
 		}
 	}
-	return nil
+	if s.Preload == nil {
+		return nil
+	}
+	return e.withRoot(ctx, s, s.Preload)
+}
+
+// withRoot mounts the file system of a container that has no task yet.
+func (e *Engine) withRoot(ctx context.Context, s *runtime.Spec, use func(root string) error) error {
+	layers, err := e.client.SnapshotService(snapshotter).Mounts(ctx, string(s.ID))
+	if err != nil {
+		return classify(err)
+	}
+	return mount.WithTempMount(ctx, layers, use)
 }
 
 func (e *Engine) fillOne(ctx context.Context, s *runtime.Spec, m runtime.Mount) error {
-	withImage := func(use func(root string) error) error {
-		layers, err := e.client.SnapshotService(snapshotter).Mounts(ctx, string(s.ID))
-		if err != nil {
-			return classify(err)
-		}
-		return mount.WithTempMount(ctx, layers, use)
-	}
+	withImage := func(use func(root string) error) error { return e.withRoot(ctx, s, use) }
 	if m.Exact {
 		if err := withImage(func(root string) error { return replaceLink(root, m) }); err != nil {
 			return err

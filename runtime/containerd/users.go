@@ -183,13 +183,13 @@ func mapRoot(root mount.Mount, at string, users *os.File, ids userns.Range) ([]m
 			root.Options[i] = "lowerdir=" + strings.ReplaceAll(value, snapshots+"/", at+"/")
 		}
 	}
-	return []mount.Mount{root}, shiftDirectories(own, ids)
+	return []mount.Mount{root}, shiftLayer(own, ids)
 }
 
-// shiftDirectories applies shiftOwner to a container's own layer, and to the directories that replaceLink adds.
-func shiftDirectories(layer string, ids userns.Range) error {
-	return filepath.WalkDir(layer, func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.IsDir() {
+// shiftLayer applies shiftOwner to a container's own layer, and to what replaceLink and Spec.Preload have added.
+func shiftLayer(layer string, ids userns.Range) error {
+	return filepath.WalkDir(layer, func(path string, _ fs.DirEntry, err error) error {
+		if err != nil {
 			return err
 		}
 		return shiftOwner(path, ids)

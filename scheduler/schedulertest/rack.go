@@ -136,6 +136,9 @@ func (r *Rack) RecordedVolumes(api.ServiceKey) []*api.VolumeRecord { return nil 
 // Sharers implements scheduler.State. Its services share no volumes.
 func (r *Rack) Sharers(api.ServiceKey) []*api.ServiceSpec { return nil }
 
+// HandoverNode implements scheduler.State. Its copies write no files.
+func (r *Rack) HandoverNode(api.ServiceKey, api.ReleaseID, int) api.NodeID { return "" }
+
 // Returns implements scheduler.State.
 func (r *Rack) Returns(api.ServiceKey, api.NodeID, api.Kind) bool { return false }
 

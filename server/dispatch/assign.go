@@ -81,6 +81,7 @@ func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, er
 	useCertificate(&a)
 	equip(v, &a, server)
 	a.Users = v.NamespaceOf(app, &a.Spec)
+	a.Handover = handover(v, p)
 	err := addGeneration(v, p, &a)
 	return a, err
 }

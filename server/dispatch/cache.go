@@ -94,7 +94,8 @@ func (d *assignmentCache) appendAssignment(b []byte, v *state.View, p *api.Proce
 // template returns what the copies of a service, or the tasks of a job, share. It returns nil for a process that shares
 // nothing with others.
 func (d *assignmentCache) template(v *state.View, p *api.Process, open secrets) (*template, error) {
-	if p.Kind != api.KindService && p.Kind != api.KindTask || p.Grant != nil || !plainText(p.ID) {
+	if p.Kind != api.KindService && p.Kind != api.KindTask || p.Grant != nil || !plainText(p.ID) ||
+		handover(v, p) != nil {
 		return nil, nil
 	}
 	d.mu.Lock()

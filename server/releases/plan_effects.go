@@ -20,6 +20,8 @@ func downtime(v *state.View, live *api.Release, spec *api.ServiceSpec) string {
 	n := steps.Wanted(v, live.App, spec).Count
 	allowance := stops.AllowanceOf(v.AsUsed(live.App, spec), n)
 	switch {
+	case n > 0 && len(spec.Gains(old)) > 0:
+		return "the old copies stop before new ones start, so that the new volume gets their files"
 	case n == 0 || spec.Agent, !old.Singleton && (allowance.Surge > 0 || allowance.Missing < n):
 		return ""
 	case steps.Switches(v, api.ServiceKey{App: live.App, Service: spec.Name}, spec):

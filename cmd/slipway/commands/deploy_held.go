@@ -178,8 +178,9 @@ func (s CLI) addVolumeCommand() *cobra.Command {
 		Long: "Add a volume, so that the files that a service writes to PATH survive\n" +
 			"deployments and restarts. If another service already has a volume at PATH, the\n" +
 			"two share it, and its files are kept.\n\n" +
-			"If the service has already written uploads or databases to that directory, the\n" +
-			"deployment lists them and tells you how to move them into the volume.",
+			"A new volume starts with the files that the service has already written there.\n" +
+			"The image's own files at PATH are copied only once: later deployments do not\n" +
+			"update them.",
 		Example: "  slipway volumes add /app/uploads\n  slipway volumes add /app/uploads --service worker",
 	}, func(args []string) api.ManifestChange {
 		return api.ManifestChange{Kind: api.AddVolume, Service: api.ServiceName(service), Path: args[0]}

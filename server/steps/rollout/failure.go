@@ -71,7 +71,8 @@ func (p *pass) irreplaceable(d *api.Deployment) *api.Failure {
 			slices.ContainsFunc(svc.Want, func(w api.Want) bool { return w.Release == p.sourceRelease(name, d.Release) }) {
 			continue
 		}
-		if why := steps.NoSuccessor(p.v, svc, spec, d.Release); why != "" {
+		why := cmp.Or(steps.NoSuccessor(p.v, svc, spec, d.Release), steps.NoHandover(p.v, svc, spec, d.Release))
+		if why != "" {
 			return &api.Failure{Service: name, Reason: fmt.Sprintf("%s cannot be replaced and keeps running: %s", name, why)}
 		}
 	}

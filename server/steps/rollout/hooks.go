@@ -37,6 +37,8 @@ func (p *pass) runBeforeHooks(d *api.Deployment) (running bool, failure *api.Fai
 			return true, nil
 		case !ran && p.awaitsMarks(d):
 			return true, nil
+		case !ran && !p.vacate(spec, d.Release):
+			return false, nil
 		case !ran:
 			p.runHook(d, spec, api.HookBefore)
 			return true, nil

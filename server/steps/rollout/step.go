@@ -29,6 +29,9 @@ func Step(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command
 		p := &pass{v: v, app: a, in: in, impaired: faulty}
 		p.step()
 		cmds = append(cmds, p.cmds...)
+		for _, stop := range p.stops { // after SetWant, so that the scheduler does not replace them
+			cmds = append(cmds, stop)
+		}
 		wake = steps.Sooner(wake, p.wake)
 	}
 	return cmds, wake
@@ -98,6 +101,9 @@ type pass struct {
 	canaryFrom api.ReleaseID
 	holds      bool
 	side       side // what want sees of a service
+	// vacated has the releases of services whose copies make way for a volume, and stops the commands that stop them.
+	vacated map[serviceRelease]bool
+	stops   []state.StopProcess
 }
 
 func (p *pass) step() {
@@ -176,7 +182,7 @@ func (p *pass) progress(d api.Deployment) {
 
 // startRollback gives up a deployment: from now on the app rolls back.
 func (p *pass) startRollback(d api.Deployment, cause string, f *api.Failure) {
-	p.cmds = nil // they would move it forward
+	p.cmds, p.stops, p.vacated = nil, nil, nil // they would move it forward
 	d.Status, d.Cause, d.Failure, d.Progress = api.DeployRollingBack, cause, f, p.in.Now
 	d.BackingUp, d.Waiting = false, false
 	p.update(d)
@@ -220,6 +226,7 @@ func (p *pass) update(d api.Deployment) {
 // of them: every copy is ready, and nothing else is wanted.
 func (p *pass) move(release api.ReleaseID) (there bool) {
 	there = true
+	p.vacateFor(release)
 	for _, name := range p.services(release) {
 		there = p.moveService(name, release) && there
 	}
@@ -233,7 +240,12 @@ func (p *pass) moveService(name api.ServiceName, release api.ReleaseID) (there b
 	if !ok {
 		svc = &api.Service{Key: key}
 	}
-	want, done := p.next(svc, release)
+	var want []api.Want
+	done := false
+	if !p.returning(svc, release) {
+		want, done = p.next(svc, release)
+		want = p.withoutVacated(name, want)
+	}
 	if !slices.Equal(want, svc.Want) {
 		p.cmds = append(p.cmds, state.SetWant{Key: key, Want: want})
 		return false

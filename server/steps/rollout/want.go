@@ -215,7 +215,8 @@ func (p *pass) awaits(svc *api.Service, spec *api.ServiceSpec, release, of api.R
 	if slices.ContainsFunc(svc.Want, func(w api.Want) bool { return w.Release == of }) {
 		return false
 	}
-	return p.waits(spec, release)
+	return p.waits(spec, release) ||
+		len(steps.LiveDonors(p.v, release, spec)) > 0 && steps.Wanted(p.v, p.app.Name, spec).Count > 0
 }
 
 // resourcesReady reports whether the resources that a service uses are ready.

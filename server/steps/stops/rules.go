@@ -38,7 +38,7 @@ var rules = map[api.StopCause]Rule{
 	api.StopEviction:  {When: "A service with a higher `priority` needs the capacity. Tasks give way to all services."},
 	api.StopShutdown:  {When: "Its machine shuts down, or a drain has waited for as long as it may."},
 	api.StopNodeFault: {When: "Its node has a fault, has stopped responding, or was removed."},
-	api.StopData:      {When: "Its data is being restored, moved or upgraded."},
+	api.StopData:      {When: "Its data is being restored, moved or upgraded, or its files go into a new volume."},
 	api.StopStandby:   {When: "A standby takes over, is rebuilt, or restarts with new settings."},
 	api.StopObsolete:  {When: "Its build, job, hook or timer run was cancelled or superseded, or its work is done."},
 

@@ -1,0 +1,188 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+
+	"slipway/api"
+)
+
+// A volume starts with the files that the copies before it wrote at its path. The rollout stops these copies before
+// anything mounts the volume, the scheduler puts the volume on their node, and that node moves the files. None of this
+// is stored: it follows from the releases and the processes.
+
+// Donor is a copy without a volume at a path where its service has one in a later release.
+type Donor struct {
+	*api.Process
+	Volume api.Volume
+	// Heir is its service in that release.
+	Heir *api.ServiceSpec
+}
+
+// Running reports whether the copy may still write, and has not been asked to stop.
+func (d Donor) Running() bool { return d.Live() && d.Desired == api.DesiredRun }
+
+// Donors returns the donors of the volumes that a release keeps in a home. Copies that get requests come first.
+func (v *View) Donors(release api.ReleaseID, home api.ServiceName) (all []Donor) {
+	r, ok := v.Release(release)
+	if !ok {
+		return nil
+	}
+	for i := range r.Services {
+		if heir := &r.Services[i]; heir.LendsVolumes() && heir.Home() == home {
+			all = append(all, v.donorsOf(r.App, heir)...)
+		}
+	}
+	rank := func(d Donor) int {
+		if d.Heir.Routed() {
+			return 0
+		}
+		return 1
+	}
+	slices.SortStableFunc(all, func(a, b Donor) int { return cmp.Compare(rank(a), rank(b)) })
+	return all
+}
+
+// donorsOf returns the donors of one service, by slot.
+func (v *View) donorsOf(app api.AppName, heir *api.ServiceSpec) (all []Donor) {
+	for _, p := range v.lastCopies(app, heir) {
+		old, _ := v.Spec(p.Release, p.Service)
+		for _, volume := range heir.Gains(old) {
+			all = append(all, Donor{p, volume, heir})
+		}
+	}
+	return all
+}
+
+// lastCopies returns the copies of a service that have its newest files: the live ones, and the last one that served in
+// each slot where none serves now. If the service ran when the app's last deployment began, no copy that had ended by
+// then counts.
+func (v *View) lastCopies(app api.AppName, spec *api.ServiceSpec) (all []*api.Process) {
+	last := map[int]*api.Process{}
+	copies := v.copiesUnderAnyName(app, spec)
+	for _, p := range copies {
+		known := last[p.Slot]
+		if !p.Observed.Healthy.IsZero() &&
+			(known == nil || p.Live() || !known.Live() && p.Observed.Finished.After(known.Observed.Finished)) {
+			last[p.Slot] = p
+		}
+	}
+	all = slices.DeleteFunc(copies, func(p *api.Process) bool { return !p.Live() && last[p.Slot] != p })
+	if d, ok := v.lastDeployment(app); ok {
+		since := d.Created.Add(-api.StraysKept)
+		if slices.ContainsFunc(all, func(p *api.Process) bool {
+			return p.Created.Before(d.Created) && (p.Live() || p.Observed.Finished.After(d.Created))
+		}) {
+			since = d.Created
+		}
+		all = slices.DeleteFunc(all, func(p *api.Process) bool { return !p.Live() && p.Observed.Finished.Before(since) })
+	}
+	slices.SortStableFunc(all, func(a, b *api.Process) int { return cmp.Compare(a.Slot, b.Slot) })
+	return all
+}
+
+// copiesUnderAnyName returns the copies of a service whose nodes can be reached, also from before it was renamed.
+func (v *View) copiesUnderAnyName(app api.AppName, spec *api.ServiceSpec) (all []*api.Process) {
+	names := []api.ServiceName{spec.Name, spec.DataName(), cmp.Or(api.ServiceName(spec.RenamedFrom), spec.Name)}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		for p := range v.ProcessesOf(api.ServiceKey{App: app, Service: name}) {
+			if p.Kind != api.KindService || p.Stranded() || p.Observed.State == api.StateLost {
+				continue
+			}
+			if its, ok := v.Spec(p.Release, name); ok && (name == spec.Name || its.DataName() == spec.DataName()) {
+				all = append(all, p)
+			}
+		}
+	}
+	return all
+}
+
+func (v *View) lastDeployment(app api.AppName) (*api.Deployment, bool) {
+	a, ok := v.App(app)
+	if !ok {
+		return nil, false
+	}
+	return v.Deployment(a.Deployment)
+}
+
+// Returned returns the donors of a service whose deployment is rolling back to a release, if it has stopped them. Their
+// successors in that release get the files back.
+func (v *View) Returned(k api.ServiceKey, release api.ReleaseID) (all []Donor) {
+	d, ok := v.lastDeployment(k.App)
+	if !ok || d.Status != api.DeployRollingBack || !v.SameProcesses(release, d.Previous, k.Service) {
+		return nil
+	}
+	old, _ := v.Spec(release, k.Service)
+	heir, ok := v.HeirIn(d.Release, old)
+	if !ok {
+		return nil
+	}
+	gained := heir.Gains(old)
+	for p := range v.ProcessesOf(k) {
+		if p.Kind == api.KindService && p.Desired != api.DesiredRun && !p.Observed.Healthy.IsZero() &&
+			(p.Live() || !p.Observed.Finished.Before(d.Created)) && v.SameProcesses(p.Release, release, k.Service) {
+			for _, volume := range gained {
+				all = append(all, Donor{p, volume, heir})
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b Donor) int { return cmp.Compare(a.Slot, b.Slot) })
+	return all
+}
+
+// HeirIn returns the service that continues another one in a release, perhaps under a new name. old may be nil.
+func (v *View) HeirIn(release api.ReleaseID, old *api.ServiceSpec) (*api.ServiceSpec, bool) {
+	r, ok := v.Release(release)
+	if !ok || old == nil {
+		return nil, false
+	}
+	if i := slices.IndexFunc(r.Services, func(s api.ServiceSpec) bool { return s.DataName() == old.DataName() }); i >= 0 {
+		return &r.Services[i], true
+	}
+	return v.Spec(release, old.Name)
+}
+
+// HandoverNode returns the node with the files that a new process of a service must start with; "" if there is none, or
+// if it cannot run there. It is for a service whose volumes have no node yet.
+func (v *View) HandoverNode(k api.ServiceKey, release api.ReleaseID, slot int) api.NodeID {
+	spec, ok := v.Spec(release, k.Service)
+	if !ok {
+		return ""
+	}
+	var donors []Donor
+	if spec.LendsVolumes() {
+		donors = v.Donors(release, spec.Home())
+	} else if donors = v.Returned(k, release); len(donors) > 0 && donors[0].Slot != donors[len(donors)-1].Slot {
+		return "" // replicas spread out again
+	}
+	for _, d := range donors {
+		n, ok := v.Node(d.Node)
+		if ok && n.Eligible() && v.SuitsSharers(n, release, spec) && !d.Observed.Healthy.IsZero() &&
+			(!spec.Stateful() || d.Slot == slot) {
+			return d.Node
+		}
+	}
+	return ""
+}
+
+// SuitsSharers reports whether a node suits a service, and all that share its volumes in a release.
+func (v *View) SuitsSharers(n *api.Node, release api.ReleaseID, spec *api.ServiceSpec) bool {
+	r, ok := v.Release(release)
+	return ok && spec.Suits(n) && !slices.ContainsFunc(r.Services, func(other api.ServiceSpec) bool {
+		return spec.LendsVolumes() && other.LendsVolumes() && other.Home() == spec.Home() && !other.Suits(n)
+	})
+}
+
+// HeirNode returns the node that has or will get the volume of a donor in a release; "" if any node may.
+func (v *View) HeirNode(d Donor, release api.ReleaseID) api.NodeID {
+	if d.Heir.Agent {
+		return d.Node
+	}
+	slot := volumeSlot(d.Heir, d.Slot)
+	for _, r := range v.RecordedVolumes(d.Heir.HomeIn(d.App)) {
+		if r.Slot == slot && r.Current.Node != "" {
+			return r.Current.Node
+		}
+	}
+	return v.HandoverNode(api.ServiceKey{App: d.App, Service: d.Heir.Name}, release, slot)
+}
