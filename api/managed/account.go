@@ -96,7 +96,13 @@ type Resource struct {
 	Snapshot string `json:"snapshot,omitempty"`
 	// Kept is why AWS did not delete it the last time that somebody asked for that.
 	Kept string `json:"kept,omitzero" since:"12"`
+	// Until is when AWS is asked to delete a removed file system. Before that, a manifest can bring it back.
+	Until time.Time `json:"until,omitzero" since:"16"`
 }
+
+// KeptFiles is how long a removed file system stays, because AWS takes no final snapshot of one. That is also long
+// enough for its daily backup to get the last changes.
+const KeptFiles = 48 * time.Hour
 
 // Status says in a word what an app can do with a resource.
 func (r *Resource) Status() string {

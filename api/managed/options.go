@@ -58,6 +58,7 @@ const (
 	BackupDays      = "backupRetentionPeriod" // of databases and caches; 0 turns backups off
 	Eviction        = "maxmemoryPolicy"       // of caches
 	FileBackups     = "automaticBackups"      // of file systems
+	Versioning      = "versioning"            // of buckets
 	ExtendedSupport = "extendedSupport"       // of MySQL and PostgreSQL
 )
 
@@ -98,7 +99,7 @@ func cacheClass() Option {
 
 func cacheOptions(defaultVersion string) []Option {
 	return []Option{
-		cacheClass(), flag("durable", Replace, "false"), flag("encrypted", Replace, "false"),
+		cacheClass(), flag("durable", Replace, "false"), flag("encrypted", Replace, "true"),
 		number("nodes", Replace, "1", 1, 6), version(defaultVersion), number(BackupDays, Live, "7", 0, 35),
 		matching(Eviction, Live, "noeviction", `^(noeviction|volatile-ttl|(allkeys|volatile)-(lru|lfu|random))$`,
 			"an eviction policy such as noeviction or allkeys-lru"),
@@ -111,7 +112,7 @@ func memcachedOptions() []Option {
 	return []Option{class, number("nodes", Replace, "1", 1, 40), version(memcachedVersion)}
 }
 
-func bucketOptions() []Option { return []Option{flag("versioning", Live, "false")} }
+func bucketOptions() []Option { return []Option{flag(Versioning, Live, "true")} }
 
 func fileOptions() []Option {
 	return []Option{flag(FileBackups, Live, "true"), flag("encrypted", Replace, "true")}

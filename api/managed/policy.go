@@ -138,7 +138,8 @@ func (p partition) files() []Statement {
 func (p partition) others() []Statement {
 	return []Statement{
 		allow("SlipwayBuckets", []string{
-			"s3:CreateBucket", "s3:DeleteBucket", "s3:GetBucketTagging", "s3:PutBucketCORS", "s3:PutBucketPolicy",
+			"s3:CreateBucket", "s3:DeleteBucket", "s3:GetBucketTagging", "s3:GetBucketVersioning",
+			"s3:GetLifecycleConfiguration", "s3:PutBucketCORS", "s3:PutBucketPolicy",
 			"s3:PutBucketPublicAccessBlock", "s3:PutBucketVersioning", "s3:PutLifecycleConfiguration", "s3:TagResource",
 		}, p.arns("s3:::"+ownBucket)),
 		allow("SlipwayBucketUsers", []string{

@@ -13,13 +13,16 @@ import (
 
 // bucket is one of S3.
 type bucket struct {
-	tags       map[string]string
-	versioning string
-	objects    int
-	files      *s3.Server // nil until somebody uses Objects
-	closed     bool       // to the public
-	uploadDays int
-	user       *user // whom its policy lets in
+	tags        map[string]string
+	versioning  string
+	objects     int
+	files       *s3.Server // nil until somebody uses Objects
+	closed      bool       // to the public
+	uploadDays  int
+	versionDays int
+	user        *user     // whom its policy lets in
+	lifecycle   string    // its rules as they were sent; "" for none
+	history     []version // of the objects that were deleted while it had versioning
 }
 
 var validBucket = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$`)
@@ -38,6 +41,7 @@ func (c *Cloud) Empty() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, b := range c.buckets {
+		b.keepVersions()
 		b.objects, b.files = 0, nil
 	}
 }
@@ -47,6 +51,11 @@ func (c *Cloud) rest(w http.ResponseWriter, r *http.Request, signed []string, id
 	name, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 	if host, _, own := strings.Cut(cmp.Or(r.Host, r.URL.Host), ".s3."); own {
 		name = host
+	}
+	if b := c.buckets[name]; b != nil && b.user != nil && b.user.keys[signed[1]] != "" {
+		answer, no := b.versions(r, body)
+		reply(w, id, answer, no)
+		return
 	}
 	_, versioning := r.URL.Query()["versioning"]
 	_, tagging := r.URL.Query()["tagging"]
@@ -60,6 +69,10 @@ func (c *Cloud) rest(w http.ResponseWriter, r *http.Request, signed []string, id
 		action = "PutBucketPolicy"
 	case r.Method == "PUT" && q.Has("cors"):
 		action = "PutBucketCORS"
+	case q.Has("lifecycle"):
+		action = "GetLifecycleConfiguration"
+	case versioning && r.Method == "GET":
+		action = "GetBucketVersioning"
 	case versioning:
 		action = "PutBucketVersioning"
 	case tagging:
@@ -77,6 +90,14 @@ func (c *Cloud) rest(w http.ResponseWriter, r *http.Request, signed []string, id
 		w.WriteHeader(lostStatus)
 		return
 	}
+	if no == nil && action == "GetLifecycleConfiguration" {
+		_, _ = io.WriteString(w, c.buckets[name].lifecycle) // the caller has left
+		return
+	}
+	reply(w, id, answer, no)
+}
+
+func reply(w http.ResponseWriter, id string, answer node, no *refusal) {
 	w.Header().Set("X-Amz-Request-Id", id)
 	if no != nil {
 		w.WriteHeader(no.status)
@@ -98,7 +119,13 @@ func (c *Cloud) bucket(action, name string, r *http.Request, body []byte) (node,
 		return nil, b.protect(r, body)
 	case action == "PutBucketPolicy":
 		return nil, c.admit(b, body)
-	case action == "PutBucketCORS":
+	case action == "GetLifecycleConfiguration" && b.lifecycle == "":
+		return nil, &refusal{http.StatusNotFound, "NoSuchLifecycleConfiguration", "The configuration does not exist"}
+	case action == "PutBucketCORS", action == "GetLifecycleConfiguration":
+	case action == "GetBucketVersioning" && b.versioning == "":
+		return tag("VersioningConfiguration", node{}), nil
+	case action == "GetBucketVersioning":
+		return tag("VersioningConfiguration", tag("Status", b.versioning)), nil
 	case action == "PutBucketVersioning":
 		var in struct{ Status string }
 		if err := xml.Unmarshal(body, &in); err != nil || in.Status != "Enabled" && in.Status != "Suspended" {
@@ -107,7 +134,7 @@ func (c *Cloud) bucket(action, name string, r *http.Request, body []byte) (node,
 		b.versioning = in.Status
 	case action == "GetBucketTagging":
 		return tag("Tagging", tag("TagSet", tagList(b.tags))), nil
-	case !b.empty():
+	case !b.empty() || len(b.history) > 0:
 		return nil, &refusal{http.StatusConflict, "BucketNotEmpty", "The bucket you tried to delete is not empty"}
 	default:
 		delete(c.buckets, name)
@@ -119,9 +146,10 @@ func (c *Cloud) bucket(action, name string, r *http.Request, body []byte) (node,
 func (b *bucket) protect(r *http.Request, body []byte) *refusal {
 	var in struct {
 		BlockPublicAcls, IgnorePublicAcls, BlockPublicPolicy, RestrictPublicBuckets bool
-		Rule                                                                        struct {
+		Rule                                                                        []struct {
 			Status                         string
 			AbortIncompleteMultipartUpload struct{ DaysAfterInitiation int }
+			NoncurrentVersionExpiration    struct{ NoncurrentDays int }
 		}
 	}
 	if err := xml.Unmarshal(body, &in); err != nil {
@@ -132,8 +160,14 @@ func (b *bucket) protect(r *http.Request, body []byte) *refusal {
 	}
 	if r.URL.Query().Has("publicAccessBlock") {
 		b.closed = in.BlockPublicAcls && in.IgnorePublicAcls && in.BlockPublicPolicy && in.RestrictPublicBuckets
-	} else if in.Rule.Status == "Enabled" {
-		b.uploadDays = in.Rule.AbortIncompleteMultipartUpload.DaysAfterInitiation
+		return nil
+	}
+	b.lifecycle, b.uploadDays, b.versionDays = string(body), 0, 0
+	for _, rule := range in.Rule {
+		if rule.Status == "Enabled" {
+			b.uploadDays = cmp.Or(b.uploadDays, rule.AbortIncompleteMultipartUpload.DaysAfterInitiation)
+			b.versionDays = cmp.Or(b.versionDays, rule.NoncurrentVersionExpiration.NoncurrentDays)
+		}
 	}
 	return nil
 }

@@ -97,6 +97,11 @@ func TestMariaDBLargeValues(t *testing.T) {
 	s.answers("SELECT length(b) FROM files; UPDATE files SET b = left(b, 10000000)", "26000000")
 	s.fails(elsewhere+s.tools.Import, "nonsense;", "the previous data has been put back")
 	s.answers("SELECT length(b) FROM files", "10000000")
+
+	// With backups at AWS, nothing is reloaded over what the app writes meanwhile, which the first line stands for.
+	s.fails(elsewhere+s.tools.AddingImport("restoreFrom: db"), "UPDATE files SET b = 'new'; COMMIT; DELETE FROM files; nonsense;",
+		"{restoreFrom: db, restoreTime: \"2")
+	s.answers("SELECT b FROM files", "new")
 }
 
 // TestMariaDBProofSeesValues: a backup that loads without an error, but not with its values, is damaged.

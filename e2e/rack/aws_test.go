@@ -140,9 +140,9 @@ func (a *atAWS) run(i awsfake.Instance) (host string, port int) {
 
 // kinds has the resources of shop. Their images have the programs that the rack uses for exports.
 var kinds = map[string]string{
-	"cache": "type: elasticache-redis, image: 'redis:7'", "database": "type: rds-postgres, image: 'postgres:15'",
+	"cache": "type: elasticache-redis, image: 'redis:7', options: {encrypted: false}", "database": "type: rds-postgres, image: 'postgres:15'",
 	"files": "type: s3", "ledger": "type: rds-postgres, image: 'postgres:15'",
-	"sessions": "type: elasticache-redis, image: 'redis:7', options: {encrypted: true}",
+	"sessions": "type: elasticache-redis, image: 'redis:7'",
 }
 
 // deploy deploys shop with some of its resources.

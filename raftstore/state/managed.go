@@ -80,6 +80,9 @@ func (r *ManagedResource) Arrives() bool {
 	return r.Phase == managed.Creating && !r.Accepted && managed.Origin(r.Options) != ""
 }
 
+// Postponed reports whether a resource was removed but stays for a while, so AWS has not been asked to delete it.
+func (r *ManagedResource) Postponed() bool { return r.Phase == managed.Deleting && !r.Until.IsZero() }
+
 // Imported reports whether somebody else has made a database, and the rack takes it over or has done so.
 func (r *ManagedResource) Imported() bool { return r.Options[managed.Import] == r.ID }
 
@@ -187,6 +190,8 @@ type (
 		// NoSnapshot deletes it without one, and asks AWS anew. Kept takes a deletion back, and is why AWS refuses it.
 		NoSnapshot bool   `json:",omitzero" since:"12"`
 		Kept       string `json:",omitzero" since:"12"`
+		// Until postpones a deletion, as in Resource.
+		Until time.Time `json:",omitzero" since:"16"`
 		// Forgets drops the record of a database that the rack was to take over, and has not.
 		Forgets bool `json:",omitzero" since:"12"`
 	}
@@ -306,6 +311,11 @@ func (cmd RemoveAccount) apply(c *change) *api.Error { return c.changeCloud(cmd)
 func (RemoveAccount) Apply(c *Cloud, _ time.Time) (cloudEvent, *api.Error) {
 	if len(c.Resources) > 0 {
 		r := c.Resources[0]
+		if r.Postponed() {
+			return cloudEvent{}, api.Errorf(api.CodeConflict, "AWS keeps the files of %s until %s; to delete them now: "+
+				"slipway resources remove %s --no-snapshot -a %s", r.Name,
+				api.FormatMoment(r.Until.Truncate(time.Second)), r.ID, r.App)
+		}
 		return cloudEvent{}, api.Errorf(api.CodeConflict,
 			"AWS still holds %s of app %s; delete it first: slipway resources delete %s -a %s", r.Name, r.App, r.ID, r.App)
 	}
@@ -351,7 +361,7 @@ func (m MoveResource) Apply(c *Cloud, at time.Time) (cloudEvent, *api.Error) {
 			one.Phase)
 	}
 	if m.From == managed.Deleting || m.To == managed.Deleting {
-		one.Kept = m.Kept
+		one.Kept, one.Until = m.Kept, m.Until
 	}
 	if m.NoSnapshot || m.Kept != "" {
 		one.Snapshot = ""
@@ -422,6 +432,8 @@ func (m MoveResource) event(r *ManagedResource) cloudEvent {
 		e.Type, e.Message = "resource.kept", e.Message+" was not deleted: "+m.Kept
 	case m.Snapshot != "":
 		e.Message += ", which leaves the snapshot " + m.Snapshot
+	case !m.Until.IsZero():
+		e.Message += ", which stays until " + api.FormatMoment(m.Until.Truncate(time.Second))
 	}
 	return e
 }

@@ -246,6 +246,16 @@ func describeClient(info *api.ResourceInfo, r *state.ManagedResource) {
 	has := engines.Of(kind.Plain).Tools()
 	info.Console = shell(has.Console)
 	if kind.Service == managed.RDS {
-		info.Export, info.Import = shell(has.Export), shell(has.Import)
+		info.Export, info.Import = shell(has.Export), shell(has.AddingImport(wayBackAtAWS(r)))
 	}
+}
+
+// wayBackAtAWS returns the option that restores a database after an import has stopped halfway. It is "" if that cannot
+// happen to its type, or if its backups are turned off.
+func wayBackAtAWS(r *state.ManagedResource) string {
+	kind, _ := managed.KindOf(r.Type, "")
+	if !engines.Of(kind.Plain).Dump.StopsHalfway || r.Actual()[managed.BackupDays] == "0" {
+		return ""
+	}
+	return managed.RestoreFrom + ": " + string(r.Name)
 }

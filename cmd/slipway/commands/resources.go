@@ -262,6 +262,9 @@ func (s CLI) deleteResourceCommand() *cobra.Command {
 				if noSnapshot {
 					return "", rack.DeleteWithoutSnapshot(ctx, app, r.Name)
 				}
+				if r.Type == "efs" && r.AWS != "" && r.Status != "lost" {
+					return "its files stay at AWS for two more days", rack.DeleteResource(ctx, app, r.Name)
+				}
 				return "", rack.DeleteResource(ctx, app, r.Name)
 			}); err != nil {
 				return err
@@ -269,7 +272,7 @@ func (s CLI) deleteResourceCommand() *cobra.Command {
 			return s.Print(map[string]any{"name": r.Name, "deleted": true}, shell.Nothing)
 		}),
 	})
-	c.Flags().BoolVar(&noSnapshot, "no-snapshot", false, "do not take a final snapshot of a database or cache on AWS")
+	c.Flags().BoolVar(&noSnapshot, "no-snapshot", false, "on AWS, take no final snapshot, and delete a file system now")
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	return c
 }

@@ -21,6 +21,10 @@ var iamNames = map[string]string{
 	"s3:ListBuckets":         "s3:ListAllMyBuckets", "s3:PutBucketCors": "s3:PutBucketCORS",
 	"s3:PutPublicAccessBlock":            "s3:PutBucketPublicAccessBlock",
 	"s3:PutBucketLifecycleConfiguration": "s3:PutLifecycleConfiguration",
+	"s3:GetBucketLifecycleConfiguration": "s3:GetLifecycleConfiguration",
+	"s3:ListObjectsV2":                   "s3:ListBucket",
+	"s3:ListObjectVersions":              "s3:ListBucketVersions",
+	"s3:DeleteObjects":                   "s3:DeleteObjectVersion",
 }
 
 // pathCalls are the actions of EFS, by the method and the constants in the path.

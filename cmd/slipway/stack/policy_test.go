@@ -101,6 +101,9 @@ func TestEveryCallIsAllowed(t *testing.T) {
 	route53 := func(a string) bool { return allows(servers, a, "") && documented("aws.md", a) }
 	allowed := map[string]func(action string) bool{
 		"server/cloud/aws": func(a string) bool {
+			if allows(managed.BucketPolicy("", "1", "slipway-shop-files-a"), a, "") { // the bucket's own keys make it
+				return true
+			}
 			return a == "sts:GetCallerIdentity" || allows(managed.LeastPolicyIn(""), a, "") && allows(servers, a, "")
 		},
 		"server/cloud/kms": func(a string) bool { return documented("aws.md", a) }, // for a key of the admin

@@ -1,6 +1,7 @@
 package aws
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -70,20 +71,20 @@ func (b *buckets) Create(ctx context.Context, r *state.ManagedResource, _ string
 	if _, exists := errors.AsType[*types.BucketAlreadyOwnedByYou](err); exists {
 		err = b.isOurs(ctx, r.ID)
 	}
-	if err == nil && r.Options["versioning"] == "true" {
-		err = b.Change(ctx, r)
+	if err == nil && r.Options[managed.Versioning] == "true" {
+		err = b.setVersioning(ctx, r.ID, types.BucketVersioningStatusEnabled)
 	}
-	if err != nil {
+	if err != nil && !errors.As(err, new(incomplete)) {
 		return err
 	}
-	return b.protect(ctx, r.ID)
+	return cmp.Or(b.protect(ctx, r.ID), err)
 }
 
 // uploadDays is how long an upload in parts may take. AWS bills the parts of those that nobody completes.
 const uploadDays = 7
 
-// protect keeps the public out of a new bucket, and makes AWS end incomplete uploads. Nobody sets this again later,
-// because an operator may have changed it.
+// protect keeps the public out of a new bucket, and makes AWS delete incomplete uploads and old versions. Nobody sets
+// this again later, because an operator may have changed it.
 func (b *buckets) protect(ctx context.Context, id string) error {
 	_, err := b.api.PutPublicAccessBlock(ctx, &s3.PutPublicAccessBlockInput{Bucket: &id, ExpectedBucketOwner: b.owner(),
 		PublicAccessBlockConfiguration: &types.PublicAccessBlockConfiguration{
@@ -99,9 +100,9 @@ func (b *buckets) protect(ctx context.Context, id string) error {
 				ID: aws.String("slipway-incomplete-uploads"), Status: types.ExpirationStatusEnabled,
 				Filter:                         &types.LifecycleRuleFilter{Prefix: aws.String("")},
 				AbortIncompleteMultipartUpload: &types.AbortIncompleteMultipartUpload{DaysAfterInitiation: aws.Int32(uploadDays)},
-			}},
+			}, oldVersionsRule()},
 		}})
-	return b.without("the bucket works, but incomplete uploads stay there and cost money", err)
+	return b.without("the bucket works, but incomplete uploads and old versions stay there and cost money", err)
 }
 
 // without returns the error for a setting that a bucket can do without, if AWS refuses it for good. Keys may have the
@@ -126,17 +127,6 @@ func (b *buckets) isOurs(ctx context.Context, id string) error {
 		return api.Errorf(api.CodeConflict, "AWS has another bucket with the name %s; remove it there", id)
 	}
 	return nil
-}
-
-// Change implements service.
-func (b *buckets) Change(ctx context.Context, r *state.ManagedResource) error {
-	status := types.BucketVersioningStatusSuspended
-	if r.Options["versioning"] == "true" {
-		status = types.BucketVersioningStatusEnabled
-	}
-	_, err := b.api.PutBucketVersioning(ctx, &s3.PutBucketVersioningInput{Bucket: &r.ID, ExpectedBucketOwner: b.owner(),
-		VersioningConfiguration: &types.VersioningConfiguration{Status: status}})
-	return err
 }
 
 // Delete implements service. AWS refuses to delete a bucket with objects, and the rack leaves them.

@@ -17,7 +17,7 @@ import (
 func TestBucketsAreProtected(t *testing.T) {
 	for denied, want := range map[string]string{
 		"": "", "s3:PutBucketPublicAccessBlock": "the bucket works, but the rack cannot block public access: AWS refuses: AccessDenied",
-		"s3:PutLifecycleConfiguration": "the bucket works, but incomplete uploads stay there and cost money: AWS refuses: AccessDenied",
+		"s3:PutLifecycleConfiguration": "the bucket works, but incomplete uploads and old versions stay there and cost money: AWS refuses: AccessDenied",
 	} {
 		virtual.Test(t, func(t *testing.T) {
 			r := newRack(t, 1)

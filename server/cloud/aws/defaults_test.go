@@ -38,7 +38,7 @@ func (o *one) notes(wants ...string) {
 func TestNothingIsLeftToAWS(t *testing.T) {
 	const extended = " EngineLifecycleSupport=open-source-rds-extended-support"
 	const database = " BackupRetentionPeriod=7 StorageEncrypted=true PubliclyAccessible=false AutoMinorVersionUpgrade=true"
-	const cache = " SnapshotRetentionLimit=7 maxmemory-policy=noeviction TransitEncryptionEnabled=false"
+	const cache = " SnapshotRetentionLimit=7 maxmemory-policy=noeviction TransitEncryptionEnabled=true"
 	for kind, values := range map[string]string{
 		"rds-postgres": "EngineVersion=17.2" + database + extended, "rds-mysql": "EngineVersion=8.4.3" + database + extended,
 		"rds-mariadb": "EngineVersion=11.4.3" + database, "elasticache-redis": "EngineVersion=7.1" + cache,
@@ -108,6 +108,7 @@ func withOld(t *testing.T, kind string, policy func(string) awsfake.Fault, test 
 		}
 		if k.Service == managed.Cache {
 			delete(options, managed.BackupDays)
+			options["encrypted"] = "false"
 		}
 		a, _ := o.View().App("shop")
 		r := &state.ManagedResource{Born: a.Created, Spare: true, // so it is created before a release asks for it
@@ -188,5 +189,19 @@ func TestThePolicyOfAnOlderVersion(t *testing.T) {
 		o.notes("write automaticBackups: true")
 		o.deploy("automaticBackups=true")
 		names(o, "elasticfilesystem:PutBackupPolicy")
+	})
+}
+
+func TestAPostponedDeletionHappens(t *testing.T) {
+	withOne(t, "efs", "", func(o *one) {
+		o.release("R9", nil)
+		o.Must(state.MoveResource{ID: o.record().ID, From: managed.Ready, To: managed.Deleting,
+			Until: time.Now().Add(time.Hour)})
+		o.run(50 * time.Minute)
+		before := o.cloud.Names()
+		o.run(30 * time.Minute)
+		if after := o.cloud.Names(); len(before) != 1 || len(after) != 0 {
+			t.Errorf("AWS has %q before the time, and %q after it", before, after)
+		}
 	})
 }

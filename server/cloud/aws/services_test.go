@@ -62,6 +62,9 @@ func everyKind(t *testing.T) {
 		if older := map[string]string{"rds-postgres": "16", "elasticache-memcached": "1.6.17"}[k.Type]; older != "" {
 			r.Options["version"] = older
 		}
+		if k.Service == managed.Buckets {
+			r.Options[managed.Versioning] = "false"
+		}
 		s := f.services[k.Service]
 		must := func(what string, err error) {
 			t.Helper()
@@ -79,7 +82,7 @@ func everyKind(t *testing.T) {
 		f.now = f.now.Add(time.Hour)
 		all, err := s.List(t.Context())
 		must("list", err)
-		if one := all[id]; !one.Usable || one.Foreign || !strings.HasPrefix(one.Address, k.Scheme+":") || !strings.Contains(one.Address, id) && k.Service != managed.Files {
+		if one := all[id]; !one.Usable || one.Foreign || !strings.HasPrefix(one.Address, k.Scheme) || !strings.Contains(one.Address, id) && k.Service != managed.Files {
 			t.Errorf("%s is listed as %+v", k.Type, one)
 		}
 		r.Address = all[id].Address

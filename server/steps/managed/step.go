@@ -125,6 +125,9 @@ func wanted(v *state.View) (all []want) {
 				options := maps.Clone(r.Managed[name])
 				kind, known := managed.KindOf(options["type"], "")
 				delete(options, "type")
+				if kind.Service == managed.Buckets && v.Format() >= state.FormatV07 { // also for those of older versions
+					options = kind.WithDefaults(options)
+				}
 				if known {
 					all = append(all, want{a, name, kind, options, id == a.Release, activeSince(v, a)})
 				}
@@ -142,6 +145,8 @@ func (s *step) want(w want) {
 		if !slices.ContainsFunc(s.acts, func(a Act) bool { return a.creates(w) }) { // for the other release of the app
 			s.create(w)
 		}
+	case r.Postponed() && r.Type == w.kind.Type:
+		s.move(r, managed.Ready, "", state.MoveResource{Kept: "it is in the manifest again"})
 	case r.Spare && w.active:
 		s.acts = append(s.acts, Act{ID: r.ID,
 			Command: state.NoteResource{ID: r.ID, State: r.State, Problem: r.Problem, Used: true}})
@@ -300,6 +305,7 @@ func failure(r *state.ManagedResource, t Thing) string {
 // under way.
 func (s *step) end(r *state.ManagedResource, t Thing, listed, settled bool) {
 	switch {
+	case r.Postponed() && s.Now.Before(r.Until):
 	case r.Asked.IsZero() || listed && settled && t.State != "deleting":
 		s.move(r, managed.Deleting, Delete, state.MoveResource{})
 	case !listed && settled:
@@ -332,6 +338,10 @@ func (s *step) wishes(r *state.ManagedResource) (options map[string]string) {
 	for _, w := range s.wants {
 		if s.cloud.Find(w.app, w.name) == r && w.kind.Type == r.Type {
 			options = w.initial()
+			was := r.Options["encrypted"]
+			if was != "" && w.options["encrypted"] == "" && w.kind.Service == managed.Cache {
+				options["encrypted"] = was // it has a password only if the default of that time was to encrypt
+			}
 		}
 	}
 	return options

@@ -94,6 +94,7 @@ put_server() {
 # them after a failure. The rack's own restores use a disposable server, and its imports have a $way_back.
 keep() {
 	databases >"$work/had" || exit 1
+	began=$(date -u +%Y-%m-%dT%H:%M:%SZ)
 	test -z "${disposable-}${way_back-}" || return 0
 	set -- "$db"
 	test -n "$RESOURCE_HOST" || while IFS= read -r name; do test "$name" = "$db" || set -- "$@" "$name"; done <"$work/had"
@@ -109,8 +110,10 @@ back() {
 	failure=$?
 	test -z "${disposable-}" || exit $failure
 	if test -n "${way_back-}"; then
+		how="run: $way_back"
+		test -z "$RESOURCE_HOST" || how="add a resource with the options {$way_back, restoreTime: \"$began\"} and use it"
 		echo "the rows since the dump's last schema change or commit were rolled back, but anything before that has taken" \
-			"effect; to go back to the data from before the import, which also drops the app's later writes, run: $way_back" >&2
+			"effect; to go back to the data from before the import, which also drops the app's later writes, $how" >&2
 		exit $failure
 	fi
 	test -n "$RESOURCE_HOST" || added | sed 's/`/``/g; s/.*/DROP DATABASE `&`;/' | ask
