@@ -324,6 +324,19 @@ type VolumeState struct {
 	First string `json:"first,omitempty"`
 }
 
+// Successor says where the data of a volume went when its generation was replaced. The old node keeps it in a file, so
+// that servers which were restored to an earlier state cannot start the service on the old data.
+type Successor struct {
+	// Node is a name, and Directory is that of the service, below that of all volumes on that node.
+	Node      string `json:"node"`
+	Directory string `json:"directory"`
+	// Since is the Rank of the new generation.
+	Since time.Time `json:"since"`
+}
+
+// SuccessorSuffix is that of the file beside a volume that has its Successor as JSON.
+const SuccessorSuffix = "@replaced"
+
 // Rank returns a time that is later than that of every generation which came into use before this one.
 func (g Generation) Rank() time.Time {
 	if g.Order.IsZero() {

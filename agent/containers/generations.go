@@ -59,11 +59,31 @@ func (c *Engine) expectNewest(a *api.Assignment) error {
 				"volume %s has newer data on this node, in use since %s, which the rack has forgotten; to use that data, run this on the node: mkdir -p %[3]s && mv -T %[3]s %[3]s.old && mv -T %[4]s %[3]s",
 				v.Name, since.UTC().Format("2006-01-02 15:04 UTC"), dir, newest)
 		}
+		if err := expectNoSuccessor(v.Name, dir, since); err != nil {
+			return err
+		}
 		if err := own.record(dir); err != nil {
 			return api.Errorf(api.CodeInternal, "volume %q of service %s: %w", v.Name, a.Service, err)
 		}
 	}
 	return nil
+}
+
+// expectNoSuccessor refuses a volume whose data was replaced on another node after a time, which is the last at which
+// a generation on this node came into use.
+func expectNoSuccessor(name, dir string, since time.Time) error {
+	var next api.Successor
+	mark := dir + api.SuccessorSuffix
+	if text, err := os.ReadFile(mark); err != nil || json.Unmarshal(text, &next) != nil {
+		return nil
+	}
+	if !exists(dir) || !next.Since.After(since) { // the old data is gone, or is in use again
+		return unmark(mark)
+	}
+	return api.Errorf(api.CodeConflict, "volume %s has newer data on node %s, in use since %s, which the rack has "+
+		"forgotten; to use that data, copy volumes/%s/%s from there into the place of %s; to let the service start, "+
+		"run this on the node: rm %s", name, next.Node, next.Since.UTC().Format("2006-01-02 15:04 UTC"), next.Directory,
+		filepath.Base(dir), dir, mark)
 }
 
 // usedLater reports whether a purge is for a generation that came into use later than the servers know. They call it

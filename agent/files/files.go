@@ -141,6 +141,8 @@ func (j *job) check() (func(context.Context) error, error) {
 		return j.prove, nil
 	case filetree.Receive:
 		return j.receive, nil
+	case filetree.Supersede:
+		return j.supersede, nil
 	}
 	return nil, api.Errorf(api.CodeInvalid, "this agent does not know the job %q; upgrade slipway there", j.Job)
 }

@@ -34,6 +34,8 @@ const (
 	Send Job = "send"
 	// Receive: the agent answers at once. It applies each stream of a Send, makes it durable, and answers.
 	Receive Job = "receive"
+	// Supersede: the agent records Successor beside the volumes, and answers.
+	Supersede Job = "supersede"
 )
 
 // Request describes a job.
@@ -55,6 +57,8 @@ type Request struct {
 	Stray string `json:"stray,omitempty"`
 	// Merge lets Replace add the files of a directory to those that are there.
 	Merge bool `json:"merge,omitempty"`
+	// Successor is the generation that has replaced the one in Directory.
+	Successor api.Successor `json:"successor,omitzero"`
 }
 
 // Note is what one side says between data.

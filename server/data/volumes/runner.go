@@ -62,6 +62,7 @@ func Run(ctx context.Context, cfg Config) error {
 		backups: term.NewTurns(concurrentMax), restores: term.NewTurns(concurrentMax), moves: term.NewTurns(concurrentMax),
 	}
 	defer term.Beside(ctx, r.tidy)()
+	defer term.Beside(ctx, r.markSuperseded)()
 	term.Each(ctx, cfg.Store, term.Work[string, job]{
 		Wanted: r.jobs, Do: func(ctx context.Context, j job) error { return j.run(ctx, j.record) },
 		Failed: "work on volumes not recorded", Log: cfg.Log,
