@@ -94,6 +94,7 @@ func dev(ctx context.Context, p paths, s serverFlags, a agentFlags, own *ownLine
 	}
 	a.host = locate(a.host)
 	config := s.config(own.of("server"))
+	config.Development = true
 	if a.edge.https != 0 {
 		config.HTTPSPort = a.edge.https // in the URLs of services
 	}

@@ -141,6 +141,9 @@ func postgres(ctx context.Context, p *fake.Process, env map[string]string, scrip
 	case strings.Contains(script, "read -r line"):
 		return between(ctx, p, script)
 	case strings.Contains(script, "exec pg_dump"), strings.Contains(script, "backup_database"):
+		if script == tools.Backup {
+			fmt.Fprint(p.Stdout, "-- Slipway dump 1 of a simulated database\n")
+		}
 		fmt.Fprintf(p.Stdout, "dump of %s at %s\n", env["POSTGRES_DB"], env["PGHOST"])
 		select {
 		case <-ctx.Done():
@@ -148,7 +151,7 @@ func postgres(ctx context.Context, p *fake.Process, env map[string]string, scrip
 		case <-time.After(10 * time.Second):
 		}
 		if script == tools.Backup {
-			fmt.Fprint(p.Stdout, "-- dump ")
+			fmt.Fprint(p.Stdout, "-- 1 end: ")
 		}
 		fmt.Fprintln(p.Stdout, "complete")
 	case strings.Contains(script, "exec psql"):

@@ -125,7 +125,7 @@ func (g *serverGroup) addServer(slow bool) *serverHost {
 		Dir: filepath.Join(g.dir, "server"), Bootstrap: g.created == 1, Rack: "test", Domain: "rack.test",
 		HTTPPort: 80, HTTPSPort: 443, GRPCAddr: at(7420), HTTPAddr: at(7421), RaftAddr: at(7422), GossipAddr: at(7423),
 		Version: "test", Log: g.serverLog().With("server", g.created), LookUp: noNames{}, NoArchives: true,
-		AWSClient: g.cloud.Client(), Died: func(err error) { g.t.Errorf("a server died: %v", err) },
+		Development: true, AWSClient: g.cloud.Client(), Died: func(err error) { g.t.Errorf("a server died: %v", err) },
 	}}
 	if !h.cfg.Bootstrap {
 		h.cfg.Dir += fmt.Sprint(g.created)

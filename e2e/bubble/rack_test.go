@@ -111,7 +111,7 @@ func (r *rack) startServer() {
 		DialChannel: func(ctx context.Context, _, addr string) (net.Conn, error) { return r.dial(ctx, addr) },
 		DialGit:     func(ctx context.Context, _, addr string) (net.Conn, error) { return r.dial(ctx, addr) },
 		FetchCommit: r.fetchCommit, FetchCatalogue: r.fetchCatalogue, ReadUpload: upload.Read, StorePrograms: filepath.Join(r.dir, "stores"),
-		LookUp: noNames{}, AWSClient: r.cloud.Client(), NoArchives: true, Died: func(err error) { r.t.Errorf("the server died: %v", err) },
+		Development: true, LookUp: noNames{}, AWSClient: r.cloud.Client(), NoArchives: true, Died: func(err error) { r.t.Errorf("the server died: %v", err) },
 	}
 	if r.configure != nil {
 		r.configure(&cfg)

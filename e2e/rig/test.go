@@ -139,6 +139,12 @@ func Start(t *testing.T, cfg Config) *Test {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { r.Client.Close() })
+	// A missing bucket would be a trouble in every test with data. Released versions do not know that, and find none.
+	if cfg.Place != InOneProcess {
+		if err := r.RemoveBackupStore(t.Context()); api.CodeOf(err) != api.CodeNotFound {
+			r.check(err)
+		}
+	}
 	r.Must("login", r.Servers()[0].Addr(), "--ca", r.File(trustFile), "--name", "test", "--token", r.access.Token)
 	return r
 }

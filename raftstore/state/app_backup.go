@@ -96,7 +96,7 @@ func (cmd BeginAppBackup) apply(c *change) *api.Error {
 	if err != nil {
 		return err
 	}
-	databases, volumes := c.DataOf(&a)
+	databases, volumes := c.DataToBackUp(&a, cmd.Set.Clone)
 	set := cmd.Set
 	set.Release, set.Parts = a.Release, len(databases)+len(volumes)
 	if err := c.checkAppBackup(&a, &set, databases); err != nil {
@@ -128,9 +128,9 @@ func (cmd BeginAppBackup) apply(c *change) *api.Error {
 }
 
 // NoAppBackup returns why a backup of an app cannot begin now; nil if it can. If only another backup is in its way, the
-// reason is api.ReasonBusy.
-func (v *View) NoAppBackup(a *api.App) *api.Error {
-	databases, volumes := v.DataOf(a)
+// reason is api.ReasonBusy. clone is the app that it is to fill, if any.
+func (v *View) NoAppBackup(a *api.App, clone api.AppName) *api.Error {
+	databases, volumes := v.DataToBackUp(a, clone)
 	for _, b := range v.BackupsRunning(a.Name) {
 		return api.Errorf(api.CodeConflict, "backup %s has not ended", b).Because(api.ReasonBusy)
 	}

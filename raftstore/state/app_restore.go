@@ -34,7 +34,11 @@ func (cmd BeginAppRestore) apply(c *change) *api.Error {
 	case cmd.From != a.Name && (b.Clone != a.Name || a.Origin != cmd.From || a.Deployment != ""):
 		return api.Errorf(api.CodeConflict, "backup %s is of app %s; only a new clone of it can get it", b.ID, b.App)
 	}
-	for i, part := range b.Members {
+	parts := slices.DeleteFunc(slices.Clone(b.Members), func(p api.BackupPart) bool { return c.isVacant(b.App, &p) })
+	if len(parts) == 0 {
+		parts = b.Members // whose first one is refused, with the reason
+	}
+	for i, part := range parts {
 		if err := c.beginPart(&a, &b, &part, cmd.Suffixes[i]); err != nil {
 			return err
 		}
@@ -50,7 +54,7 @@ func (cmd BeginAppRestore) apply(c *change) *api.Error {
 // beginPart begins the restore of one part. The value of the change is then the ID of its record.
 func (c *change) beginPart(a *api.App, b *api.AppBackup, part *api.BackupPart, suffix string) *api.Error {
 	k := api.ServiceKey{App: a.Name, Service: part.Service}
-	if spec, ok := c.SpecAt(k); !ok || !spec.Pinned() || spec.Database() != part.Type {
+	if spec, ok := c.SpecAt(k); !ok || !c.takesRestores(spec) || spec.Database() != part.Type {
 		return api.Errorf(api.CodeConflict,
 			"backup %s has %s, which app %s does not have any more, so nothing was restored; go back to its release first: slipway rollback %s -a %[3]s",
 			b.ID, part.Called(), a.Name, b.Release)

@@ -42,7 +42,8 @@ type Leftover struct {
 type (
 	// PutBackupStore sets the bucket and replaces the previous one.
 	PutBackupStore struct{ Store BackupStore }
-	// RemoveBackupStore makes the rack keep new backups only on its own disks. The bucket keeps what it has.
+	// RemoveBackupStore makes the rack keep new backups only on its own disks. The bucket keeps what it has. In a rack
+	// without a bucket, it only records the decision.
 	RemoveBackupStore struct{}
 	// StoreBackup records that a backup, given by its name in a bucket, was uploaded, or why it was not.
 	StoreBackup struct {
@@ -99,6 +100,7 @@ func (c *change) putBackupStore(s BackupStore) *api.Error {
 	}
 	s.Changed = c.at
 	c.saveBackupStore(s)
+	c.setDeclined(false)
 	c.event("backups.store", "", s.URL(), "gets every backup from now on")
 	return nil
 }
@@ -106,13 +108,33 @@ func (c *change) putBackupStore(s BackupStore) *api.Error {
 // apply makes the rack keep new backups only on its own disks.
 func (RemoveBackupStore) apply(c *change) *api.Error {
 	s, ok := c.BackupStore()
-	if !ok {
+	switch {
+	case ok:
+		c.eraseBackupStore()
+		c.leaveBucket()
+		c.event("backups.store", "", s.URL(), "gets no backups any more")
+	case c.older().bucketCannotBeDeclined():
 		return api.Errorf(api.CodeNotFound, "the rack has no bucket for backups; set one with: slipway rack bucket set")
+	case !c.Recovery().Declined:
+		c.event("backups.store", "", c.Rack().Name, "runs without a bucket")
 	}
-	c.eraseBackupStore()
-	c.leaveBucket()
-	c.event("backups.store", "", s.URL(), "gets no backups any more")
+	c.setDeclined(!c.older().bucketCannotBeDeclined())
 	return nil
+}
+
+func (c *change) setDeclined(declined bool) {
+	if r := c.Recovery(); r.Declined != declined {
+		r.Declined = declined
+		put(c, &c.recovery, theRecovery, &r)
+	}
+}
+
+// LacksBucket reports whether the rack has no bucket, and no admin has decided against one. It is false during an
+// upgrade in which that decision cannot be stored yet.
+func (v *View) LacksBucket() bool {
+	_, has := v.BackupStore()
+	r := v.Recovery()
+	return !has && !r.Declined && !r.Drill && !v.older().bucketCannotBeDeclined()
 }
 
 // apply records that a backup was uploaded, or why it was not.

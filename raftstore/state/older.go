@@ -272,3 +272,9 @@ func (o older) adviceHasHiddenNames() bool { return o < FormatV07 }
 
 // The words of a message count as its reason if the record states none; see older_reasons.go.
 func (o older) reasonsAreInMessages() bool { return o < FormatV07 }
+
+// The volumes of a service with a copy on every node have no backups.
+func (o older) perNodeVolumesLackBackups() bool { return o < FormatV07 }
+
+// The rack does not record that an admin has decided against a backup bucket.
+func (o older) bucketCannotBeDeclined() bool { return o < FormatV07 }

@@ -96,7 +96,7 @@ func (c *change) saveFirst(cmd BeginOwnedRestore, r *api.VolumeRecord) *api.Erro
 	a, _ := c.App(r.App)
 	switch {
 	case cmd.Whole != nil:
-		if err := c.NoAppBackup(a); err != nil {
+		if err := c.NoAppBackup(a, ""); err != nil {
 			return err
 		}
 		return BeginAppBackup{App: r.App, Set: api.BackupSet{ID: cmd.Save, Before: r.Restore.Set},

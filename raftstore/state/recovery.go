@@ -25,6 +25,8 @@ type Recovery struct {
 	Comebacks []api.Comeback   `json:",omitempty"`
 	// Drill means that this is a scratch rack, which changes nothing outside itself.
 	Drill bool `json:",omitempty"`
+	// Declined means that an admin has decided to run the rack without a bucket.
+	Declined bool `json:",omitzero" since:"16"`
 }
 
 // Life is the time in which one rack writes to one folder of one bucket.

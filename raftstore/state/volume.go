@@ -355,7 +355,7 @@ func (c *change) leaveVolumes(n *api.Node) {
 	}
 	for _, r := range c.VolumesOn(n.ID) {
 		if r.PerNode {
-			c.eraseVolume(r)
+			c.vacate(r)
 			continue
 		}
 		c.markUsers(r)

@@ -82,11 +82,14 @@ func (v *View) NoBackup(r *api.VolumeRecord) *api.Error {
 	case r.Resource != "":
 		return api.Errorf(api.CodeInvalid, "%s is a database; back it up with: slipway backups create %[1]s -a %s",
 			r.Name(), r.App)
-	case r.PerNode:
+	case r.PerNode && v.older().perNodeVolumesLackBackups():
 		return api.Errorf(api.CodeInvalid,
 			"%s has other volumes on each node, and these are in no backup; copy their files with: slipway ps cp", r.Name())
 	case r.Current.Node == "" || len(r.Current.Used) == 0:
 		return api.Errorf(api.CodeConflict, "the volumes of %s have no data yet; see: slipway ps -a %s", r.Name(), r.App)
+	case v.PerNodeAway(r):
+		return api.Errorf(api.CodeConflict, "volume %s of %s is on node %s, which is not ready; see: slipway nodes",
+			r.ID, r.Name(), r.Current.NodeName)
 	case loss != nil:
 		return api.Errorf(api.CodeConflict, "%s; see: slipway volumes -a %s", loss.Cause, r.App)
 	case r.BackingUp() != nil:

@@ -133,9 +133,11 @@ func (c *change) toRestore(from *api.VolumeRecord, cmd BeginFileRestore) (r api.
 	switch {
 	case a.Deleting:
 		return r, api.Errorf(api.CodeConflict, "app %q is being deleted", a.Name)
-	case !ok || !spec.Pinned() || spec.Database() != "":
+	case !ok || !c.takesRestores(spec) || spec.Database() != "":
 		return r, api.Errorf(api.CodeConflict,
 			"app %s has no service %s with volumes, so nothing was restored; deploy a manifest that has it", k.App, k.Service)
+	case spec.Agent && c.noPerNodeRestore(from, a.Name) != nil:
+		return r, c.noPerNodeRestore(from, a.Name)
 	case a.Name == from.App:
 		return c.volume(from.App, from.ID)
 	case volumeSlot(spec, from.Slot) != from.Slot:
@@ -205,7 +207,7 @@ func (v *View) RestoredBackup(r *api.VolumeRecord) *api.VolumeBackup {
 // RestoreNode returns the node that the restore of a record should go to, or why there is none.
 func (v *View) RestoreNode(r *api.VolumeRecord) (node api.NodeID, whyNot string) {
 	b := v.RestoredBackup(r)
-	if r.Restore.Files.Path != "" || b == nil {
+	if r.Restore.Files.Path != "" || b == nil || r.PerNode && r.Current.Node != "" {
 		return r.Current.Node, ""
 	}
 	if n, ok := v.Node(r.Current.Node); ok && eligible(n) && r.Current.Missing.IsZero() &&
@@ -282,7 +284,7 @@ func (cmd EndFileRestore) apply(c *change) *api.Error {
 // filesBack returns the command that restores the lost volumes of a service, and when their backup was made.
 func (v *View) filesBack(r *api.VolumeRecord) (command string, made time.Time) {
 	b := r.NewestBackup()
-	if spec, ok := v.SpecAt(r.Key()); b == nil || !ok || !spec.Pinned() {
+	if spec, ok := v.SpecAt(r.Key()); b == nil || !ok || !v.takesRestores(spec) {
 		return "", made
 	}
 	return fmt.Sprintf("slipway backups restore %s -a %s", v.BackupName(r), r.App), b.Created

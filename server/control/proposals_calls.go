@@ -23,7 +23,7 @@ func (c proposalCalls) NewRun(v *state.View, a *api.App, r *pb.RunRequest) (*api
 
 // BackupParts implements proposals.Calls.
 func (c proposalCalls) BackupParts(v *state.View, a *api.App, ids *api.IDs) []api.BackupID {
-	return backupParts(v, a, ids)
+	return backupParts(v, a, "", ids)
 }
 
 // PlanScale implements proposals.Calls.

@@ -36,6 +36,8 @@ type Input struct {
 	Login LoginOutage
 	// Capped has the services that autoscaling cannot give the copies that they need.
 	Capped map[api.ServiceKey]autoscale.Capped
+	// NeedsBucket means that data without a backup bucket is a trouble. It is false in a development rack.
+	NeedsBucket bool
 	// Memo saves work, and never changes the result. It may be nil.
 	Memo *Memo
 }
@@ -58,6 +60,7 @@ var ofRack = []func(*search){
 	(*search).growingDisks,
 	(*search).pruned,
 	(*search).bucket,
+	(*search).missingBucket,
 	(*search).pools,
 	(*search).addresses,
 	(*search).upgrade,
@@ -89,6 +92,7 @@ var ofApp = []func(*search, *api.App){
 	(*search).archives,
 	(*search).restoreWindows,
 	(*search).volumeBackups,
+	(*search).missingBucketOf,
 	(*search).certificates,
 	(*search).waitingCertificates,
 	(*search).databaseCertificates,

@@ -25,7 +25,9 @@ func (s *search) volumeBackups(a *api.App) {
 		deadline := s.volumeDeadline(r, since)
 		late := s.Now.After(deadline) || state.FromFuture(since, s.Now)
 		switch {
-		case s.v.LossOf(r) != nil: // that has a trouble of its own
+		case s.v.LossOf(r) != nil, s.v.PerNodeAway(r): // that has a trouble of its own
+			continue
+		case r.PerNode && r.BackedUp.IsZero(): // it may be older than the version that began to back it up
 			continue
 		case last != nil && last.Status != api.BackupProved:
 			t.State, t.Since, t.Urgent = string(last.Status), last.Ended, late || last.Status == api.BackupDamaged

@@ -60,7 +60,7 @@ func (wt *Watcher) Files() troubles.Files {
 // Find returns what is wrong now with an app, or with everything if app is "". Only the leader knows that.
 func (wt *Watcher) Find(v *state.View, app api.AppName) ([]api.Trouble, error) {
 	in := troubles.Input{Now: wt.cfg.Now(), App: app, Login: troubles.LoginOutage(wt.cfg.Issuers.Outage())}
-	in.Files = wt.Files()
+	in.Files, in.NeedsBucket = wt.Files(), wt.cfg.NeedsBucket
 	if wt.cfg.Members != nil && app == "" {
 		var err error
 		if in.Servers, err = wt.cfg.Members.Servers(); err != nil {

@@ -31,6 +31,8 @@ type Config struct {
 	Panics  func() map[string]troubles.Panics
 	Files   func() troubles.Files
 	Seen    func(name string) troubles.Sighting
+
+	NeedsBucket bool
 }
 
 // Watcher finds troubles. The leader runs both of its loops, Run and RunRequests.

@@ -178,7 +178,7 @@ func findBackupTarget(ctx context.Context, c shell.Call, only targetKind, said k
 		volumes, err := namedVolumes(ctx, c)
 		if len(c.Args) == 0 {
 			volumes = keep(volumes, func(v api.VolumeStatus) bool {
-				return v.Resource == "" && !v.PerNode && len(v.Current.Used) > 0
+				return v.Resource == "" && len(v.Current.Used) > 0
 			})
 		}
 		return target{kind: only, volumes: volumes}, err

@@ -59,11 +59,13 @@ func (s CLI) bucketCommand() *cobra.Command {
 	set.Flags().StringVar(&at.Region, "region", "", "region of the bucket, if the service has regions")
 	set.Flags().StringVar(&at.AccessKey, "access-key", "", "access key ID, or \"role\" to use the servers' EC2 role")
 	c.AddCommand(set, s.recoveryKeyCommand(), s.checkBucketCommand(), s.NewCommand(shell.Command{
-		Use: "remove", Short: "Stop backing up to the bucket", Args: shell.Between(0, 0),
-		Loss:    shell.Loses("The rack forgets the bucket and its keys. New backups stay on the servers only."),
+		Use: "remove", Short: "Run the rack without a bucket", Args: shell.Between(0, 0),
+		Loss:    shell.Loses("New backups stay on the servers only. If the rack has a bucket, it forgets its keys."),
 		Example: "  slipway rack bucket remove",
 		Long: "Stop copying the rack's data to the bucket. The files already in the bucket\n" +
-			"stay there, but the rack no longer uses them.",
+			"stay there, but the rack no longer uses them.\n\n" +
+			"If the rack has no bucket, the command records that you do not want one.\n" +
+			"Either way, `slipway status` no longer reports the missing bucket.",
 		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
 			if err := s.Step("Removing the bucket", func() (string, error) {
 				return "", c.Rack.RemoveBackupStore(ctx)

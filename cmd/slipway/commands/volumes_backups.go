@@ -25,6 +25,9 @@ type volumeBackup struct {
 func (s CLI) createVolumeBackups(ctx context.Context, rack *client.Client, all []api.VolumeStatus) error {
 	made := []volumeBackup{}
 	for _, v := range all {
+		if v.PerNode && v.Current.Node == "" { // its node was removed
+			continue
+		}
 		b, err := s.backUpVolume(ctx, rack, &v, "")
 		if err != nil {
 			return err
@@ -47,8 +50,11 @@ func namedVolumes(ctx context.Context, c shell.Call) ([]api.VolumeStatus, error)
 	return volumesNamed(all, c.App, c.Args[0])
 }
 
-// ownerOf names the services of a record, and the copy if it is not the first.
+// ownerOf names the services of a record, and the copy if it is not the first or belongs to a node.
 func ownerOf(r *api.VolumeStatus) string {
+	if r.PerNode {
+		return fmt.Sprintf("%s (%s)", r.Name(), cmp.Or(r.Current.NodeName, "removed node"))
+	}
 	if r.Slot > 1 {
 		return fmt.Sprintf("%s (copy %d)", r.Name(), r.Slot)
 	}

@@ -30,6 +30,7 @@ func database() api.ServiceSpec {
 	s.Name, s.Image, s.Port, s.Resource, s.Singleton = "resource-db", "db", api.Port{Number: 5432, Scheme: api.SchemeTCP},
 		"postgres", true
 	s.Internal, s.Volumes = true, []api.Volume{{Name: "data", Path: "/data"}}
+	s.Backups = noBackups
 	s.Scale.Ask = api.Amount{CPU: 50, Memory: 64 * api.MiB}
 	return s
 }
@@ -39,6 +40,7 @@ func stateful(count int) api.ServiceSpec {
 	s := Web(count, 50, 100)
 	s.Name, s.Image, s.Port, s.Internal = "store", "store", api.Port{Number: 7000, Scheme: api.SchemeTCP}, true
 	s.Volumes = []api.Volume{{Name: "data", Path: "/data", PerCopy: true}}
+	s.Backups = noBackups
 	s.Scale.Ask = api.Amount{CPU: 50, Memory: 64 * api.MiB}
 	return s
 }
@@ -160,3 +162,6 @@ func targets(v *state.View, key api.ServiceKey) int {
 	}
 	return 0
 }
+
+// noBackups turns backups off. Nothing takes them in the simulator, so they would never end.
+const noBackups = -1

@@ -99,11 +99,12 @@ func (l *Loader) storage(spec *api.ServiceSpec, n *tree.Node) {
 
 // backups reads how many backups of the volumes are kept.
 func (l *Loader) backups(spec *api.ServiceSpec, n *tree.Node) {
+	kept := slices.ContainsFunc(spec.Volumes, func(v api.Volume) bool { return v.Kept() })
 	switch count := n.Number(-1); {
 	case count < 0:
-	case count > 0 && !spec.Pinned():
-		l.Warn(n, "service %s: backups has no effect, because only volumes are backed up, and not those of an agent", spec.Name)
-	case spec.Pinned():
+	case count > 0 && !kept:
+		l.Warn(n, "service %s: backups has no effect, because only volumes are backed up", spec.Name)
+	case kept:
 		spec.Backups = cmp.Or(count, -1)
 	}
 }

@@ -56,7 +56,7 @@ func TestAWrongClockSuspendsNoVolumeBackup(t *testing.T) {
 		if c.due {
 			want = noon
 		}
-		if got := nextOfVolume(&c.record, "", noon); !got.Equal(want) {
+		if got := nextOfVolume(database(t, api.ServiceSpec{}).View(), &c.record, "", noon); !got.Equal(want) {
 			t.Errorf("%s: due at %s, want %s", name, got, want)
 		}
 	}

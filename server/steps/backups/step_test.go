@@ -33,7 +33,7 @@ func database(t *testing.T, spec api.ServiceSpec) *statetest.Rack {
 	return st
 }
 
-// TestNights: the first backup of a database is made in the next night, and then there is one each night. A failed
+// TestNights: the first backup of a database is made within minutes, and then there is one each night. A failed
 // backup is made again after an hour, up to triesMax times.
 func TestNights(t *testing.T) {
 	st := database(t, api.ServiceSpec{Resource: "postgres", Volumes: []api.Volume{{Name: "data", Path: "/data"}}})
@@ -65,7 +65,9 @@ func TestNights(t *testing.T) {
 		put.Backup.Status, put.Backup.Ended = status, at.Add(time.Minute)
 		st.MustAt(at.Add(time.Minute), put)
 	}
-	expect("a new database", noon, first)
+	expect("while it is deployed", noon, noon.Add(postponeMax))
+	end(api.BackupProved, noon.Add(postponeMax))
+	expect("after the first one", noon.Add(2*postponeMax), first)
 	end(api.BackupProved, first)
 	second := first.Add(24 * time.Hour)
 	expect("after a good one", first.Add(time.Hour), second)

@@ -69,7 +69,7 @@ func backUpOrigin(v *state.View, c *state.Clone, ids *api.IDs) CloneStep {
 			return CloneStep{WaitsFor: b}
 		}
 	}
-	if err := v.NoAppBackup(origin); err != nil && err.Reason == api.ReasonBusy {
+	if err := v.NoAppBackup(origin, c.App); err != nil && err.Reason == api.ReasonBusy {
 		return CloneStep{WaitsFor: &api.Blocker{Kind: api.OpBackup, Text: err.Message}}
 	} else if err != nil {
 		return failClone(c, err.Message)

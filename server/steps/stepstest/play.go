@@ -237,6 +237,7 @@ func complete(spec, base *api.ServiceSpec, memory int) {
 		spec.Hooks, spec.Rehearse, spec.Canary = base.Hooks, base.Rehearse, base.Canary
 	}
 	spec.Volumes, spec.Overlap, spec.Watch = base.Volumes, base.Overlap, max(0, base.Watch)
+	spec.Backups = base.Backups
 	if base.Watch < 0 && spec.Port.Number == 0 {
 		spec.Watch = 2 * time.Second
 	}
@@ -252,7 +253,7 @@ func switchOn(spec *api.ServiceSpec, option string) {
 	case "singleton":
 		spec.Singleton = true
 	case "volume":
-		spec.Volumes = []api.Volume{{Name: "data", Path: "/data"}}
+		spec.Volumes, spec.Backups = []api.Volume{{Name: "data", Path: "/data"}}, -1 // nothing takes backups here
 	case "overlap":
 		spec.Overlap = true
 	}

@@ -31,6 +31,7 @@ func addUsual(release *api.Release) {
 	uploads := api.ServiceSpec{Name: usualService, Hooks: []api.Hook{api.HookBefore}}
 	for _, spec := range []api.ServiceSpec{database, uploads} {
 		spec.Pool, spec.Maximum, spec.Volumes = usualPool, 100, []api.Volume{{Name: "data", Path: "/data"}}
+		spec.Backups = -1 // nothing takes them here, so they would never end
 		spec.Scale = api.Scale{Count: 1, Ask: api.Amount{CPU: 100, Memory: 128 * api.MiB}}
 		spec.Port, spec.Internal = api.Port{Number: 7000, Scheme: api.SchemeTCP}, true
 		spec.Health, spec.Drain, spec.Grace = health, drain, grace

@@ -88,8 +88,6 @@ func (d *Data) risk(p *place, rack api.RackFate) api.DataRisk {
 		risk.Since, risk.Why = latest, "its archive on the servers has nothing newer"
 	case !d.Backup.IsZero():
 		risk.Since, risk.Why = d.Backup, "the servers have its latest backup"
-	case r.PerNode:
-		risk.Loses, risk.Why = api.LosesAll, "per-node volumes are not backed up"
 	default:
 		risk.Loses, risk.Why = api.LosesAll, "it has no backup"
 	}
