@@ -12,9 +12,9 @@ type App struct {
 	Created time.Time `json:"created"`
 	// Team owns the app; "" for none.
 	Team TeamName `json:"team,omitzero" since:"12"`
-	// Locked apps cannot be deleted.
+	// Locked apps cannot be deleted, and their data is never disposable.
 	Locked bool `json:"locked,omitempty"`
-	// DataLocked refuses destructive deployments that nobody has confirmed.
+	// DataLocked is set by servers up to version 0.6. It is read only to replay their log.
 	DataLocked bool `json:"data_locked,omitzero" since:"14"`
 	// Release is the active release: the last one whose deployment succeeded. Empty before
 	// the first.
@@ -86,7 +86,7 @@ func (a *App) NameSince() time.Time {
 }
 
 // Disposable reports whether the rack made the app to try something, and deletes it with its data afterwards.
-func (a *App) Disposable() bool { return (a.Preview != nil || a.Trial) && !a.DataLocked }
+func (a *App) Disposable() bool { return (a.Preview != nil || a.Trial) && !a.Locked }
 
 // BuildStatus is the status of a build.
 type BuildStatus string
@@ -163,6 +163,8 @@ type Build struct {
 	Stored *Held `json:"stored,omitempty" since:"14"`
 	// Notes say how the source was read, and what the user should check.
 	Notes []string `json:"notes,omitempty" since:"14"`
+	// Dropped describes the changes that users made to the app, and that a promotion could not keep.
+	Dropped []string `json:"dropped,omitempty" since:"16"`
 	// Places has the resources that the rack has put elsewhere than their types ask for.
 	Places map[ResourceName]Place `json:"places,omitempty" since:"13"`
 }

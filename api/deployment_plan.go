@@ -22,8 +22,15 @@ type DeploymentPlan struct {
 	Hooks     []PlannedHook     `json:"hooks,omitempty" since:"15"`
 	Guesses   []PlannedGuess    `json:"guesses,omitempty" since:"15"`
 	Migration *PlannedMigration `json:"migration,omitempty" since:"15"`
-	// Confirmed means that somebody has agreed to the plan's losses, or that the app's data is disposable.
+	// Dropped is that of the build, if the deployment brings a promoted one.
+	Dropped []string `json:"dropped,omitempty" since:"16"`
+	// Breaks lists the running services that have failed on the new schema in an earlier rehearsal of the same hooks.
+	Breaks []ServiceName `json:"breaks,omitempty" since:"16"`
+	// Confirmed means that the plan may go ahead with its losses: somebody has agreed to them, the app's data is
+	// disposable, or it is a rollback.
 	Confirmed bool `json:"confirmed,omitzero" since:"14"`
+	// AcceptsAll means that the consent also covers what the deployment's own rehearsal finds.
+	AcceptsAll bool `json:"accepts_all,omitzero" since:"16"`
 }
 
 // PlanAction is what a deployment does to a part of an app. Later versions may add actions.
@@ -111,11 +118,6 @@ func (d PlannedData) SameData(other PlannedData) bool {
 	return d.Home == other.Home && d.Directory == other.Directory && d.Managed == other.Managed
 }
 
-// RollbackCommand returns the command line that rolls an app back to a release.
-func RollbackCommand(app AppName, to ReleaseID) string {
-	return fmt.Sprintf("slipway rollback %s -a %s", to, app)
-}
-
 // Detached returns the data that goes out of use. p may be nil.
 func (p *DeploymentPlan) Detached() []PlannedData {
 	if p == nil {
@@ -125,25 +127,27 @@ func (p *DeploymentPlan) Detached() []PlannedData {
 }
 
 // Destructive reports whether the plan needs consent: it detaches data, removes the last public service, drops a cron
-// job that nobody has removed, or runs a guessed hook on a live app for the first time. p may be nil.
+// job or another change that nobody has removed, runs a guessed hook on a live app for the first time, or runs a
+// migration that a rehearsal has found unsafe. p may be nil.
 func (p *DeploymentPlan) Destructive() bool {
-	return p != nil && len(p.Offline)+len(p.Detached())+len(p.LostTimers())+len(p.UntriedHooks()) > 0
+	return p != nil &&
+		len(p.Offline)+len(p.Detached())+len(p.LostTimers())+len(p.Dropped)+len(p.UntriedHooks())+len(p.Breaks) > 0
 }
 
 // Losses describes why a plan is destructive, in words that follow "this deployment"; "" if it is not.
 func (p *DeploymentPlan) Losses() string {
-	var data, services, parts []string
+	if p == nil {
+		return ""
+	}
+	var data, parts []string
 	for _, d := range p.Detached() {
 		data = append(data, d.Name)
 	}
 	if len(data) > 0 {
 		parts = append(parts, "leaves behind the data of "+strings.Join(data, ", "))
 	}
-	if p != nil && len(p.Offline) > 0 {
-		for _, name := range p.Offline {
-			services = append(services, string(name))
-		}
-		parts = append(parts, "removes the app's last public service ("+strings.Join(services, ", ")+")")
+	if len(p.Offline) > 0 {
+		parts = append(parts, "removes the app's last public service ("+joinServices(p.Offline)+")")
 	}
 	for _, t := range p.LostTimers() {
 		parts = append(parts, "drops the cron job "+string(t.Name))
@@ -151,17 +155,32 @@ func (p *DeploymentPlan) Losses() string {
 	for _, h := range p.UntriedHooks() {
 		parts = append(parts, fmt.Sprintf("runs the guessed command %q for the first time, as the %s", h.Command, h.name()))
 	}
+	if len(p.Dropped) > 0 {
+		parts = append(parts, "drops changes to this app that do not work with the promoted build ("+
+			strings.Join(p.Dropped, "; ")+")")
+	}
+	if len(p.Breaks) > 0 {
+		parts = append(parts,
+			"runs a migration that broke the running release of "+joinServices(p.Breaks)+" in a rehearsal")
+	}
 	return strings.Join(parts, ", and ")
 }
 
+func joinServices(names []ServiceName) string {
+	var all []string
+	for _, name := range names {
+		all = append(all, string(name))
+	}
+	return strings.Join(all, ", ")
+}
+
 // Consent says what the rack does if a deployment's plan is destructive. Besides the constants, it can be the result of
-// DeploymentPlan.Consent, which accepts the losses of that plan and no others. Unknown values act like ConsentAsk.
+// DeploymentPlan.Consent, which accepts the losses of that plan and no others. Any other value, including "",
+// refuses the deployment as ConsentAsk does.
 type Consent string
 
 // The consents that do not depend on a plan.
 const (
-	// ConsentNone deploys with a warning, unless the app's data is locked.
-	ConsentNone Consent = ""
 	// ConsentAsk refuses the call with ReasonNeedsConsent, so that the client can ask its user.
 	ConsentAsk Consent = "ask"
 	// ConsentHold makes the deployment wait for approval in a proposal.
@@ -187,6 +206,12 @@ func (p *DeploymentPlan) Consent() Consent {
 	}
 	for _, h := range p.UntriedHooks() {
 		losses = append(losses, fmt.Sprintf("hook %q %q %q", h.Service, h.Hook, h.Command))
+	}
+	for _, change := range p.Dropped {
+		losses = append(losses, fmt.Sprintf("change %q", change))
+	}
+	for _, name := range p.Breaks {
+		losses = append(losses, fmt.Sprintf("breaks %q", name))
 	}
 	slices.Sort(losses)
 	return Consent(fmt.Sprintf("%.12x", sha256.Sum256([]byte(strings.Join(losses, "\n")))))
@@ -218,6 +243,12 @@ func (p *DeploymentPlan) Lines() (lines []PlanLine) {
 	}
 	for _, g := range p.Guesses {
 		lines = append(lines, g.line())
+	}
+	for _, change := range p.Dropped {
+		lines = append(lines, PlanLine{PlanRemove, "own change", change})
+	}
+	for _, name := range p.Breaks {
+		lines = append(lines, PlanLine{PlanDowntime, string(name), "it failed on the new schema in a rehearsal"})
 	}
 	for _, s := range p.Services {
 		if s.Downtime != "" {

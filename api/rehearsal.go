@@ -79,6 +79,19 @@ func (r *Rehearsal) OldHealth() HealthState {
 	return HealthHealthy
 }
 
+// Broken returns the services of the active release that fail on the new schema. r may be nil.
+func (r *Rehearsal) Broken() (names []ServiceName) {
+	if r == nil {
+		return nil
+	}
+	for _, s := range r.Old {
+		if s.Health == HealthUnhealthy {
+			names = append(names, s.Service)
+		}
+	}
+	return names
+}
+
 // Lines describes a rehearsal that has ended, for people. The first line is its result.
 func (r *Rehearsal) Lines() []string {
 	lines := []string{"Rehearsal: " + string(r.Status)}
@@ -88,7 +101,7 @@ func (r *Rehearsal) Lines() []string {
 	for _, c := range r.Copies {
 		lines = append(lines, c.lines()...)
 	}
-	if r.Status != RehearsalPassed {
+	if r.Status != RehearsalPassed && len(r.Broken()) == 0 {
 		return lines
 	}
 	for _, s := range r.Old {

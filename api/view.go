@@ -60,8 +60,6 @@ type AppInfo struct {
 	Preview *PreviewOf `json:"preview,omitempty"`
 	// PromotesFrom is the app before this one in its pipeline, such as its staging app; "" for none.
 	PromotesFrom AppName `json:"promotes_from,omitempty"`
-	// DataLocked is that of App.
-	DataLocked bool `json:"data_locked,omitempty"`
 	// Closed and Confined are those of App.
 	Closed   bool `json:"closed,omitempty"`
 	Confined bool `json:"confined,omitempty"`

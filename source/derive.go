@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -131,6 +132,7 @@ func look(dir string, o detect.Options) (*detect.Proposal, error) {
 
 // derive brings m.Held up to date with a proposal, and makes the changes of the request.
 func (m *ManifestFile) derive(r Request, p *detect.Proposal) error {
+	withoutNewHook(p, *m.Held)
 	before, derived, changes := *m.Held, p.Manifest(), r.Changes
 	held := before
 	switch {
@@ -166,6 +168,26 @@ func (m *ManifestFile) derive(r Request, p *detect.Proposal) error {
 	*m.Held, m.Warnings = held, append(m.Warnings, notes...)
 	m.Proposal = &Proposal{Decisions: p.Decisions, Checks: p.Checks, First: !held.Settled}
 	return nil
+}
+
+// withoutNewHook takes back the guess of a hook for a live app that has none, because the command may change or delete
+// the app's data. The exception is a source that brings the app's first SQL database, which needs its tables; the plan
+// then asks for consent.
+func withoutNewHook(p *detect.Proposal, held api.Held) {
+	main := &p.Services[0]
+	hasHook := func(text string) bool { return edit.Has(text, "services", main.Name, "hooks", string(api.HookBefore)) }
+	hasSQL := func(text string) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Values(edit.ResourceTypes(text))), func(kind string) bool {
+			return isSQL(manifest.Resource{Type: kind})
+		})
+	}
+	if !held.Settled || main.Release == "" || p.HookDeclared || hasHook(held.Derived) || hasHook(held.Manifest) ||
+		!hasSQL(held.Manifest) && hasSQL(p.Manifest()) {
+		return
+	}
+	p.Checks = append(p.Checks, fmt.Sprintf("%q looks like a migration, and does not run, because the app is live; "+
+		"to run it before each deployment, add this line to a Procfile: release: %[1]s", main.Release))
+	p.DropHook()
 }
 
 func guessesOf(p *detect.Proposal) (guesses []api.Guess) {

@@ -21,8 +21,3 @@ func (c *Client) PlanDeployment(
 	}
 	return one[api.WhatIf](c.rpc.WhatIf(ctx, r))
 }
-
-// LockData locks an app, and makes it refuse destructive deployments that nobody has confirmed. LockApp unlocks it.
-func (c *Client) LockData(ctx context.Context, app api.AppName) error {
-	return done(c.rpc.LockApp(ctx, &pb.LockAppRequest{App: string(app), Locked: true, Data: true, RequestId: requestID()}))
-}

@@ -41,10 +41,6 @@ func (c *Client) Env(ctx context.Context, app api.AppName, release string) (map[
 // NewestRelease as EnvChange.Parent means the newest release, whichever one is active.
 const NewestRelease = "newest"
 
-// NewestBuild as EnvChange.Parent is like NewestRelease, but passes over development builds that are not deployed, such
-// as those of tests.
-const NewestBuild = "newest-build"
-
 // EnvChange is a change of an environment.
 type EnvChange struct {
 	Set   map[string]string

@@ -17,11 +17,11 @@ func WithConsent(ctx context.Context, c api.Consent) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, consentKey, url.PathEscape(string(c)))
 }
 
-// Consent returns the consent that the caller sent.
+// Consent returns the consent that the caller sent; "" for none.
 func Consent(ctx context.Context) api.Consent {
 	values := metadata.ValueFromIncomingContext(ctx, consentKey)
 	if len(values) == 0 {
-		return api.ConsentNone
+		return ""
 	}
 	return api.Consent(values[len(values)-1])
 }

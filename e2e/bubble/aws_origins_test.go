@@ -69,7 +69,7 @@ func TestImportOfADatabase(t *testing.T) {
 		succeeded(r, r.deploy("shop", db("production", "old-secret, storage: 200")))
 		time.Sleep(10 * time.Minute) // virtual
 		r.mentions("a change", r.cloud.Changes(), "[AllocatedStorage=200]")
-		succeeded(r, r.deploy("shop", manifest(1, "")))
+		succeeded(r, r.deployAnyway("shop", manifest(1, "")))
 		r.mentions("the owner's protection", r.DeleteResource(r.ctx, "shop", "db"), "--no-deletion-protection")
 		r.cloud.Set("production", map[string]string{"DeletionProtection": "false"})
 		r.must(nil, r.DeleteResource(r.ctx, "shop", "db"))
@@ -121,7 +121,7 @@ func TestRefusedDeletions(t *testing.T) {
 		if err != nil || info.Status != "stopped" || !strings.Contains(info.Waiting, "aws rds start-db-instance") {
 			t.Errorf("a stopped database: %+v, %v", info, err)
 		}
-		succeeded(r, r.deploy("shop", manifest(1, "")))
+		succeeded(r, r.deployAnyway("shop", manifest(1, "")))
 		r.mentions("a bucket", r.DeleteResource(r.ctx, "shop", "files"), "was not deleted, and stays as it is: AWS refuses: BucketNotEmpty")
 		r.mentions("stopped", r.DeleteResource(r.ctx, "shop", "db"), "it is stopped; start it")
 		r.cloud.SetState(id, "incompatible-network")

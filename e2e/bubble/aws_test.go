@@ -60,7 +60,7 @@ func TestAWSHoldsWhatAnAppNeeds(t *testing.T) {
 			t.Errorf("a database in use can be deleted: %v", err)
 		}
 
-		succeeded(r, r.deploy("shop", atAWS("cache: {type: redis, provider: aws, options: {encrypted: true}}")))
+		succeeded(r, r.deployAnyway("shop", atAWS("cache: {type: redis, provider: aws, options: {encrypted: true}}")))
 		time.Sleep(time.Hour) // virtual
 		if got := r.resources("shop"); got != "cache running, db detached, files detached" {
 			t.Errorf("after two have left the manifest: %s", got)

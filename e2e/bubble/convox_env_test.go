@@ -44,25 +44,16 @@ func TestConvoxKeepsValuesOfSeveralLines(t *testing.T) {
 	})
 }
 
-// envSet sends what `convox env set` sends, and returns the release. It checks that this is the only new one.
+// envSet sends what `convox env set` sends, and returns the release.
 func (c *convox) envSet(form url.Values) string {
 	c.r.t.Helper()
-	before, err := c.r.Releases(c.r.ctx, "shop")
-	c.r.must(nil, err)
 	c.expect(ask{row: "POST /apps/{app}/releases", path: "/apps/shop/releases", form: form,
 		want: `"id":"(R[A-Z]{10})"`, learn: "made"})
-	after, err := c.r.Releases(c.r.ctx, "shop")
-	c.r.must(nil, err)
-	if len(after) != len(before)+1 || string(after[0].ID) != c.known["made"] {
-		c.r.t.Errorf("%v has created %d releases, and the newest is %s, not %s", form, len(after)-len(before),
-			after[0].ID, c.known["made"])
-	}
 	return c.known["made"]
 }
 
-// TestConvoxEnvSetDeploysTheNewestBuild: a pipeline builds, sets a variable and promotes that release. The app then
-// runs the new code, but never the build of a test.
-func TestConvoxEnvSetDeploysTheNewestBuild(t *testing.T) {
+// TestConvoxEnvSetKeepsTheDeployedBuild: a variable never starts code that nobody has promoted, or that has failed.
+func TestConvoxEnvSetKeepsTheDeployedBuild(t *testing.T) {
 	code := func(name string) string {
 		return "environment: [SHA=none, CODE=" + name + "]\nservices:\n  web: {image: shop, port: 3000, health: /check}\n"
 	}
@@ -78,16 +69,14 @@ func TestConvoxEnvSetDeploysTheNewestBuild(t *testing.T) {
 			parent api.ReleaseID
 			want   string
 		}{
-			{"build", func() { r.build("shop", code("built"), build) }, "", "built"},
+			{"build", func() { r.build("shop", code("built"), build) }, "", "first"},
+			{"promote", func() { succeeded(r, r.promote("shop", "")) }, "", "built"},
 			{"test", func() { r.build("shop", code("tested"), test) }, "", "built"},
-			{"build-and-test", func() {
-				r.build("shop", code("again"), build)
-				r.build("shop", code("tested"), test)
-			}, "", "again"},
-			{"build-and-env", func() {
-				r.build("shop", code("twice"), build)
-				c.program().envSet(url.Values{"env": {"SHA=early"}})
-			}, "", "twice"},
+			{"failed", func() {
+				if d := r.deploy("shop", code("sick, MODE=sick")); d.Status != api.DeployFailed {
+					t.Fatalf("the deployment of a sick service is %s", d.Status)
+				}
+			}, "", "built"},
 			{"parent", func() { r.build("shop", code("passed"), build) }, first.Release, "first"},
 			{"start", func() { succeeded(r, r.deployWith("shop", code("started"), test)) }, "", "started"},
 		} {

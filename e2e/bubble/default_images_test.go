@@ -149,11 +149,11 @@ func TestCopiesOfAnAppKeepDefaultImages(t *testing.T) {
 
 func TestKeptDataKeepsItsDefaultImage(t *testing.T) {
 	withFormerDefaults(t, func(r *rack) {
-		succeeded(r, r.deploy("shop", withoutGeo))
+		succeeded(r, r.deployAnyway("shop", withoutGeo))
 		succeeded(r, r.deploy("shop", geoApp("geo", "")))
 		r.runsGeo("shop", geoImages{formerGeo.database, currentGeo.pooler}) // a pooler has no data
 
-		succeeded(r, r.deploy("shop", withoutGeo))
+		succeeded(r, r.deployAnyway("shop", withoutGeo))
 		time.Sleep(time.Minute) // virtual time, in which the database stops
 		r.must(nil, r.DeleteResource(r.ctx, "shop", "geo"))
 		time.Sleep(time.Minute) // virtual time, in which its node deletes the data

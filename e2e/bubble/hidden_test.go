@@ -53,7 +53,7 @@ func TestAVariableNeverStopsARunningDatabase(t *testing.T) {
 		r.types("slipway env shared set COMMON=postgres://two.example/app")
 		uses("two.example")
 
-		succeeded(r, r.deploy("shop", `services: {web: {image: app, port: 3000, environment: [DB_URL]}}`))
+		succeeded(r, r.deployAnyway("shop", `services: {web: {image: app, port: 3000, environment: [DB_URL]}}`))
 		r.types("slipway resources -a shop", "detached")
 	})
 }

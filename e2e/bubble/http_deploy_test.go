@@ -173,7 +173,7 @@ func TestDeployTakesImagesAndTemplatesAndActsOncePerKey(t *testing.T) {
 	})
 }
 
-func TestDeployWarnsAboutDataThatItLeavesBehind(t *testing.T) {
+func TestDeployNeedsConsentToLeaveDataBehind(t *testing.T) {
 	withHTTP(t, func(c httpCaller) {
 		for n := range 2 {
 			harmless := c.start("app=shop", archiveWith(version(n)))
@@ -181,7 +181,8 @@ func TestDeployWarnsAboutDataThatItLeavesBehind(t *testing.T) {
 				t.Errorf("a harmless deployment warns: %q", harmless.Warnings)
 			}
 		}
-		withoutData, keyed := archiveWith(bare(1, "")), c.with("Idempotency-Key", "job-1")
+		withoutData, keyed := archiveWith(bare(1, "")), c.with("Idempotency-Key", "job-1").with("Slipway-Consent", "yes")
+		c.expect("Deploy?app=shop", withoutData, 409, "Slipway-Consent: ")
 		c.with("Slipway-Consent", "ask").expect("Deploy?app=shop", withoutData, 409, `"reason":"needs_consent"`)
 		c.wait(c.with("Slipway-Consent", "hold").start("app=shop", withoutData), 409, `"reason":"awaiting_approval"`)
 		for range 2 { // a retry has the same warning

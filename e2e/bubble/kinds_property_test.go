@@ -38,6 +38,7 @@ func TestEverydayChangesWorkAlikeForAllKindsOfApps(t *testing.T) {
 // appModel is what the app shop should run.
 type appModel struct {
 	code                                 int64
+	build                                int // tells builds apart, as the rack does when it rolls back
 	colour                               string
 	volume, database, worker, cron, hook bool
 }
@@ -113,6 +114,7 @@ func (e *everyday) deployFiles(app string) {
 	files := e.kind.files(e.now)
 	files["Dockerfile"], files["code"] = plainDockerfile, fmt.Sprint(e.now.code)
 	e.code.Store(e.now.code)
+	e.now.build = len(e.live)
 	e.deploySource(app, files)
 }
 
@@ -126,7 +128,7 @@ func (e *everyday) add(has *bool, inRack func()) {
 	if *has {
 		return
 	}
-	*has = true
+	*has, e.now.build = true, len(e.live)
 	if !e.kind.held {
 		e.deployFiles("shop")
 		return
@@ -183,11 +185,13 @@ func (e *everyday) promoteCode() {
 	e.types(promoteStaging)
 }
 
-// rollBack lets the rack choose the release. The developer then goes on with the files of that release.
+// rollBack lets the rack choose the release. The app keeps its data, and the developer goes on with the other files of
+// that release.
 func (e *everyday) rollBack() {
 	for _, earlier := range slices.Backward(e.live) {
-		if earlier != e.now {
+		if earlier.build != e.now.build || earlier.colour != e.now.colour {
 			e.types("slipway rollback -a shop")
+			earlier.volume, earlier.database = e.now.volume, e.now.database
 			e.now = earlier
 			return
 		}

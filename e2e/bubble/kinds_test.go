@@ -125,7 +125,8 @@ func TestAPromotionNamesTheChangesThatItCannotKeep(t *testing.T) {
 			"  report: {schedule: '30 4 * * *', service: worker, command: report}\n"+
 			"services:\n  admin: {build: {path: ., target: admin}}\n")
 		r.deploySource("staging", procfileApp(""))
-		r.types(promoteStaging, "are not kept", "set timers.report", "set services.admin")
+		r.needsYes(promoteStaging, "do not work with the promoted build", "set timers.report", "set services.admin")
+		r.types(promoteStaging+" --yes", "own change", "set services.admin")
 		r.consistsOf("shop", "cleanup web")
 		r.planNames("admin", "report", "worker")
 	})
@@ -136,9 +137,10 @@ func TestAChangeBelongsToTheAppThatGotItFirst(t *testing.T) {
 	withStaging(t, func(r *rack, _ *atomic.Int64) {
 		r.deploySource("shop", procfileApp(""))
 		r.retype("shop", "services:", nightlyTimer+"services:")
+		withoutDatabase := r.liveManifest("shop")
 		r.types("slipway resources add postgres -a shop")
 		r.types("slipway apps clone shop --name staging")
-		r.types("slipway rollback -a shop") // which takes the database back
+		r.accepting(func() { r.retype("shop", r.liveManifest("shop"), withoutDatabase) })
 		r.retype("staging", "30 3 * * *", "0 0 1 1 *")
 		r.retype("staging", "services:\n", "services:\n  mailer: {build: ., command: mail slowly}\n")
 		r.types(promoteStaging)

@@ -104,7 +104,7 @@ func TestABucketAtAWSBringsItsKeys(t *testing.T) {
 			r.variable("shop", "AWS_REGION") != awsfake.Region || r.variable("shop", "AWS_ENDPOINT_URL_S3") != "" {
 			t.Errorf("bucket %s takes %v, and its app has %s", name, keys, r.variable("shop", "FILES_URL"))
 		}
-		succeeded(r, r.deploy("shop", manifest(1, "")))
+		succeeded(r, r.deployAnyway("shop", manifest(1, "")))
 		r.types("slipway resources remove files --yes -a shop")
 		if users := r.cloud.Users(); len(users) > 0 {
 			t.Errorf("these users are left: %v", users)

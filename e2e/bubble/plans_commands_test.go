@@ -31,24 +31,31 @@ func (r *rack) onTerminal(line string) error {
 	return err
 }
 
-func TestPlanNamesAGuessedHookBeforeItFirstRuns(t *testing.T) {
+func TestALiveAppGetsNoGuessedHook(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		r.deploySource("shop", nodeApp(""), "the database starts empty")
+		files := nodeApp(`"migrate": "node copy-from-old-site.js --truncate", `)
+		for _, flag := range []string{"", " --yes"} {
+			r.types("slipway deploy -a shop "+files.dir(r)+flag, "release: npm run migrate", "is live")
+			if hooks := r.lastDeployment().Plan.Hooks; len(hooks) > 0 {
+				t.Fatalf("the deployment has the hooks %+v", hooks)
+			}
+		}
+	})
+}
+
+func TestPlanNamesAGuessedHookBeforeItFirstRuns(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		withoutDatabase := nodeApp("")
+		withoutDatabase["package.json"] = strings.Replace(withoutDatabase["package.json"], `, "pg": "8"`, "", 1)
+		r.deploySource("shop", withoutDatabase)
 
 		deploy := "slipway deploy -a shop " + nodeApp(`"migrate": "node copy-from-old-site.js --truncate", `).dir(r)
 		r.types(deploy+" --dry-run", "before-promote hook of web", "npm run migrate (guessed from the source)",
 			"npm run migrate before each deployment", "WARNING: this deployment runs the guessed command")
-		first := r.lastDeployment().ID
 		r.mentionsAll("the question", r.onTerminal(deploy), `"npm run migrate" for the first time`, "can change the app's data")
-		if d := r.lastDeployment(); d.ID != first {
-			t.Fatalf("it was deployed without consent: %+v", d)
-		}
-		out, err := r.tries(deploy) // a script goes ahead, with a warning
-		if err != nil || !strings.Contains(out, `WARNING: this deployment runs the guessed command "npm run migrate"`) ||
-			strings.Contains(strings.ToLower(out), "no data is deleted") {
-			t.Fatalf("%v\n%s", err, out)
-		}
-		r.mentions("the guess that changed", out, "npm run migrate before each deployment (scripts.migrate in package.json)")
+		r.needsYes(deploy, `runs the guessed command "npm run migrate"`)
+		r.types(deploy+" --yes", "npm run migrate before each deployment (scripts.migrate in package.json)")
 		r.must(nil, r.onTerminal(deploy)) // the app runs that hook already
 
 		deploy = "slipway deploy -a shop " + nodeApp(`"db:up": "node copy-from-old-site.js --truncate", `).dir(r)
@@ -87,9 +94,7 @@ func TestPlanAsksBeforeAFirstManifestDropsACronJob(t *testing.T) {
 		deploy := "slipway deploy -a shop " + r.manifestDir("services: {web: {image: app, port: 3000}}")
 		r.mentionsAll("the question", r.onTerminal(deploy), "drops the cron job cleanup", "no data is deleted", "slipway init")
 
-		r.types("slipway apps lock shop --data")
-		_, err := r.tries(deploy)
-		r.mentionsAll("the refusal of a script", err, "drops the cron job cleanup", "data is locked")
+		r.needsYes(deploy, "drops the cron job cleanup")
 		r.retype("shop", nightlyTimer, "") // what the user removes needs no consent
 		if timers, err := r.Timers(r.ctx, "shop"); err != nil || len(timers) > 0 {
 			t.Errorf("the timers are %+v, %v", timers, err)

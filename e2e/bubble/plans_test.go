@@ -15,8 +15,6 @@ import (
 	"slipway/api"
 	"slipway/api/client"
 	"slipway/e2e/awsfake"
-	"slipway/server"
-	"slipway/server/steps/reap"
 )
 
 // onlyPostgres is what a Compose file for development amounts to.
@@ -36,15 +34,31 @@ func (r *rack) mentionsAll(what string, got any, texts ...string) {
 	}
 }
 
-func (r *rack) detachedTroubles() []api.Trouble {
-	all, err := r.Troubles(r.ctx, "shop")
-	r.must(nil, err)
-	return slices.DeleteFunc(all, func(t api.Trouble) bool { return t.State != "detached" })
+// accepting calls do with consent to any destructive plan, for a test that means the loss.
+func (r *rack) accepting(do func()) {
+	r.t.Helper()
+	ctx := r.ctx
+	defer func() { r.ctx = ctx }()
+	r.ctx = client.WithConsent(ctx, api.ConsentAll)
+	do()
 }
 
-func (r *rack) nothingIsLeftBehind() {
+// deployAnyway is deploy for a manifest that is meant to detach data, or to remove the last public service.
+func (r *rack) deployAnyway(app api.AppName, manifest string) (d api.Deployment) {
 	r.t.Helper()
-	r.await("end of the troubles about detached data", time.Minute, func() bool { return len(r.detachedTroubles()) == 0 })
+	r.accepting(func() { d = r.deploy(app, manifest) })
+	return d
+}
+
+// needsYes runs a command line as a script does, and checks that it is refused without changing the app.
+func (r *rack) needsYes(line string, texts ...string) {
+	r.t.Helper()
+	before := r.lastDeployment().ID
+	_, err := r.tries(line)
+	if api.ReasonOf(err) != api.ReasonNeedsConsent || api.CodeOf(err) != api.CodeConflict || r.lastDeployment().ID != before {
+		r.t.Fatalf("%s was not refused for lack of consent: %v", line, err)
+	}
+	r.mentionsAll("the refusal", err, append(texts, "--yes")...)
 }
 
 func (r *rack) lastDeployment() api.Deployment {
@@ -63,9 +77,9 @@ func (f *forge) approve(commit string) string {
 	return commit
 }
 
-func TestPlanOfAScriptBacksUpAndNamesTheWayBack(t *testing.T) {
+func TestConfirmedPlanBacksUpAndCanBeRolledBack(t *testing.T) {
 	withLedger(t, 1, func(s *ledgerApp) {
-		s.deployImages("shop", bare(1, ""), "web")
+		s.accepting(func() { s.deployImages("shop", bare(1, ""), "web") })
 		d := s.lastDeployment()
 		dumps, err := s.Backups(s.ctx, "shop")
 		s.must(nil, err)
@@ -74,26 +88,18 @@ func TestPlanOfAScriptBacksUpAndNamesTheWayBack(t *testing.T) {
 			len(files) == 0 || !files[0].Status.Kept() || files[0].Created.Before(d.Created) {
 			t.Fatalf("the backups are %+v and %+v: %+v", dumps, files, d.DetachBackup)
 		}
-		release, err := s.Release(s.ctx, "shop", "")
-		s.must(nil, err)
-		s.mentionsAll("the notes, which old clients print", release.Notes, "leaves behind the data of", "resource usual")
 		s.restartServer()
-		s.types(s.trouble("volume/shop/resource-usual", "detached").Next[0], "is live")
+		s.types("slipway rollback -a shop", "is live")
 		s.hasAll("shop")
-		s.nothingIsLeftBehind()
 	})
 }
 
 func TestPlanGoesOnAfterAFailedBackup(t *testing.T) {
 	withLedger(t, 1, func(s *ledgerApp) {
 		s.ledger.with(func() { s.ledger.dumpFailsAfter = time.Second })
-		s.deployImages("shop", bare(1, ""), "web")
+		s.accepting(func() { s.deployImages("shop", bare(1, ""), "web") })
 		s.types("slipway deploy --attach -a shop", "WARNING: usual was not backed up before the deployment")
-		s.mentionsAll("the trouble", s.trouble("volume/shop/resource-usual", "detached").Evidence, "the disk is broken")
-		for _, trouble := range s.detachedTroubles() {
-			s.types(s.commandIn(trouble.Advice) + " --yes")
-		}
-		s.nothingIsLeftBehind()
+		s.types("slipway resources remove usual --yes -a shop")
 	})
 }
 
@@ -101,7 +107,8 @@ func TestPlanIsCancelledDuringItsBackup(t *testing.T) {
 	withLedger(t, 1, func(s *ledgerApp) {
 		s.ledger.with(func() { s.ledger.dumpFailsAfter = time.Hour })
 		began := time.Now()
-		id := s.rack.begin(bare(1, ""), func() {})
+		var id api.DeploymentID
+		s.accepting(func() { id = s.rack.begin(bare(1, ""), func() {}) })
 		wait(time.Minute)
 		s.types("slipway operations -a shop", "backing up the data that goes out of use")
 		s.must(s.CancelDeployment(s.ctx, "shop"))
@@ -109,28 +116,19 @@ func TestPlanIsCancelledDuringItsBackup(t *testing.T) {
 			t.Errorf("the deployment is %s, and the app was down for %s", d.Status, s.longestPause(began))
 		}
 		s.hasAll("shop")
-		s.nothingIsLeftBehind()
 	})
 }
 
-func TestPlanKeepsTheWayBackFromARenamedVolume(t *testing.T) {
-	few := func(r *rack) { r.configure = func(c *server.Config) { c.Releases.Count = api.ReleasesMin } }
-	inBubbleWith(t, few, func(r *rack) {
-		m := newMachine(r, "n1")
-		m.startAgent()
-		defer m.shutDown()
+func TestRollbackIsTheWayBackFromARenamedVolume(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
 		succeeded(r, r.deploy("shop", manifest(1, volume)))
 		r.write(r.volume(), "a", "precious")
-		renamed := r.manifestDir(manifest(1, "    volumes: [other:/data]\n"))
-		r.types("slipway deploy -a shop "+renamed, "WARNING: this deployment leaves behind the data of volume data",
-			"volume other of service web starts empty", "RenamedFrom")
-		for i := range reap.DeploymentsPerApp + 1 {
-			succeeded(r, r.set("shop", map[string]string{"UNUSED": fmt.Sprint(i)}))
-		}
-		r.types(r.trouble("volume/shop/web/data", "detached").Next[0], "leaves behind the data of volume other")
+		renamed := "slipway deploy -a shop " + r.manifestDir(manifest(1, "    volumes: [other:/data]\n"))
+		r.needsYes(renamed, "leaves behind the data of volume data", "volume other of service web starts empty", "RenamedFrom")
+		r.types(renamed + " --yes")
+		r.types("slipway rollback -a shop", "volume other of service web")
 		r.reads(r.volume(), "a", "precious")
-		r.types(r.commandIn(r.trouble("volume/shop/web/other", "detached").Advice))
-		r.nothingIsLeftBehind()
+		r.needsYes(renamed, "volume other of service web goes back to its older data")
 	})
 }
 
@@ -144,20 +142,16 @@ func TestPlanOfAManifestThatDropsAnAddedDatabase(t *testing.T) {
 		r.types("slipway resources add postgres -a shop")
 		r.types("slipway deploy --dry-run -a shop "+dir, "detach", "leaves behind the data of resource database")
 
-		r.types("slipway apps lock shop --data")
-		r.types("slipway apps lock shop")
-		_, err := r.tries("slipway deploy -a shop " + dir)
-		r.mentionsAll("the refusal", err, "resource database", "slipway init", "data is locked")
-		r.fails(api.CodeConflict, "data is locked")(r.Rollback(r.ctx, "shop", "v1"))
+		r.needsYes("slipway deploy -a shop "+dir, "resource database", "slipway init")
 		if all, err := r.Releases(r.ctx, "shop"); err != nil || len(all) != 2 {
 			t.Fatalf("dry runs and refusals have left releases: %+v, %v", all, err)
 		}
 		r.types("slipway deploy --yes -a shop "+dir, "is live")
-		r.nothingIsLeftBehind()
 		r.types("slipway rollback -a shop")
+		r.types("slipway apps lock shop --data") // as scripts for version 0.6 do
+		r.fails(api.CodeConflict, "locked")(nil, r.DeleteApp(r.ctx, "shop"))
 		r.types("slipway apps unlock shop")
-		r.types("slipway deploy -a shop "+dir, "WARNING: this deployment leaves behind the data of resource database")
-		r.trouble("volume/shop/resource-database", "detached")
+		r.needsYes("slipway deploy -a shop "+dir, "resource database")
 	})
 }
 
@@ -212,7 +206,6 @@ func TestPlanOfAPushWaitsForApproval(t *testing.T) {
 		r.restartServer()
 		r.types("slipway proposals approve "+held(commit), "is live")
 		f.becomes(commit, api.RunLive, "success")
-		r.nothingIsLeftBehind()
 	})
 }
 
@@ -267,7 +260,6 @@ func TestPlanIsConfirmedInTheConsole(t *testing.T) {
 		}
 		r.mentionsAll("the deployment's page", send("v2", "on", found[1]), "<h2>Plan</h2>", "no longer used")
 		succeeded(r, r.end("shop", r.lastDeployment().ID))
-		r.nothingIsLeftBehind()
 	})
 }
 
@@ -275,10 +267,15 @@ func TestPlanDetachesADatabaseAtAWS(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		r.must(r.SetAWS(r.ctx, account, awsfake.SecretKey))
 		succeeded(r, r.deploy("shop", atAWS("db: {type: rds-postgres}")))
-		succeeded(r, r.deploy("shop", atAWS("jobs: {type: sqs}")))
-		r.types(r.trouble("volume/shop/db", "detached").Next[0])
-		r.types(r.commandIn(r.trouble("volume/shop/jobs", "detached").Advice) + " --yes")
-		r.nothingIsLeftBehind()
+		deploy := "slipway deploy -a shop " + r.manifestDir(atAWS("jobs: {type: sqs}"))
+		r.needsYes(deploy, "resource db at AWS")
+		r.types(deploy + " --yes --wait=false")
+		succeeded(r, r.end("shop", r.lastDeployment().ID))
+		r.rollBack("shop", "v1")
+		r.manifestHas("shop", "rds-postgres", "sqs")
+		if plan := r.lastDeployment().Plan; plan.Destructive() {
+			t.Errorf("the rollback %s", plan.Losses())
+		}
 	})
 }
 

@@ -136,8 +136,9 @@ func TestTheLinesCanBeAddedAfterTheMistake(t *testing.T) {
 		first := r.deploy("shop", beforeRenames)
 		dir := t.TempDir()
 		r.must(nil, os.WriteFile(filepath.Join(dir, "slipway.yml"), []byte(withoutLines), 0o600))
-		r.types("slipway deploy "+dir+" -a shop", `"renamedFrom: database" to resource db`, `"renamedFrom: files" to volume media`,
+		r.needsYes("slipway deploy "+dir+" -a shop", `"renamedFrom: database" to resource db`, `"renamedFrom: files" to volume media`,
 			`"renamedFrom: worker" to service runner and "volumesRenamedFrom: {srv-data: data}" to service runner`)
+		r.types("slipway deploy " + dir + " --yes -a shop")
 		r.mentions("the refusal", r.whyNoRelease(withLines), "slipway resources remove db -a shop")
 		r.types("slipway releases rollback "+string(first.Release)+" -a shop", "resource db")
 		want := r.dataInUse()

@@ -186,7 +186,7 @@ func TestTwoVolumesWithDataAreNotMerged(t *testing.T) {
 		if why := r.whyNoRelease(shared); !strings.Contains(why, "web and worker each have their own") {
 			t.Errorf("both have data: %q", why)
 		}
-		succeeded(r, r.deploy("shop", services("data: {}", "web:", "worker:"+data)))
+		succeeded(r, r.deployAnyway("shop", services("data: {}", "web:", "worker:"+data)))
 		succeeded(r, r.deploy("shop", shared))
 		if v := r.record("shop", all[1].ID); len(v.Services) != 2 || !v.Ready {
 			t.Errorf("after the advice: %+v", v)

@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"slipway/api"
+	"slipway/api/client"
 	"slipway/e2e/need"
 )
 
@@ -23,6 +24,7 @@ func TestAnAppIsItsSourcePlusTheUsersChanges(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			inBubble(t, []string{"n1"}, func(r *rack) {
 				r.machines["n1"].engine.SetIdle(true)
+				r.ctx = client.WithConsent(r.ctx, api.ConsentAll) // the sources drop data on purpose
 				h := &sourceHistory{rack: r, random: rand.New(rand.NewPCG(seed, 0))}
 				h.editSource()
 				for range 14 {
@@ -103,12 +105,28 @@ func (h *sourceHistory) step() {
 	case n == 5: // a source is built, and never deployed
 		h.types("slipway build " + h.randomSource().dir(h.rack) + " -a shop")
 	case n == 6 && earlier.release != h.now.release:
-		h.types("slipway rollback " + string(earlier.release) + " -a shop")
-		h.now = earlier
-		h.wentLive()
+		h.rollBackTo(earlier)
 	default:
 		h.editSource()
 	}
+}
+
+// rollBackTo checks that a rollback keeps the data. Then the user removes what the earlier release did not have.
+func (h *sourceHistory) rollBackTo(earlier sourceVersion) {
+	before := h.dataInUse()
+	h.types("slipway rollback " + string(earlier.release) + " -a shop")
+	for _, name := range before {
+		if !slices.Contains(h.dataInUse(), name) {
+			h.t.Errorf("the rollback has taken %s out of use:\n%s", name, h.liveManifest("shop"))
+		}
+	}
+	old, err := h.Release(h.ctx, "shop", string(earlier.release))
+	h.must(nil, err)
+	if kept := h.liveManifest("shop"); kept != old.Manifest {
+		h.retype("shop", kept, old.Manifest)
+	}
+	h.now = earlier
+	h.wentLive()
 }
 
 type parsedManifest struct {

@@ -121,7 +121,8 @@ func TestARollbackRestoresWhatAFileReplaced(t *testing.T) {
 		r.types("slipway resources add postgres -a shop")
 		r.types("slipway volumes add /data -a shop")
 		r.retype("shop", "services:", nightlyTimer+"services:")
-		r.deploySource("shop", sourceFiles{"Dockerfile": plainDockerfile, "slipway.yml": "services: {web: {build: ., port: 3000}}"},
+		withFile := sourceFiles{"Dockerfile": plainDockerfile, "slipway.yml": "services: {web: {build: ., port: 3000}}"}
+		r.types("slipway deploy --yes -a shop "+withFile.dir(r),
 			"lacks its resource database, timer cleanup, volume /data of web", "slipway init")
 		r.restartServer()
 		r.types("slipway rollback -a shop")

@@ -33,7 +33,7 @@ func TestGeneratedOnce(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		const text = `generate: {KEY: {}, HEX: {length: 9, format: hex}, B64: {format: base64}}
 services: {web: {image: app, port: 3000, environment: [KEY, "ALL=${KEY} ${HEX} ${B64} ${SERVICE_URL}"]}}`
-		succeeded(r, r.deploy("shop", manifest(1, "")))
+		succeeded(r, r.deploy("shop", bare(1, "")))
 		succeeded(r, r.deploy("shop", text))
 		first := r.variable("shop", "ALL")
 		env, _, err := r.Env(r.ctx, "shop", "")
@@ -99,7 +99,7 @@ func TestALoginStaysWithItsData(t *testing.T) {
 		r.refused(err, "has its login from the manifest")
 		succeeded(r, r.set("shop", map[string]string{"CACHE": "acts", "PW": "one"}))
 
-		succeeded(r, r.deploy("shop", text("", "")))
+		succeeded(r, r.deployAnyway("shop", text("", "")))
 		r.refused(build(text("  db: {type: postgres}", "")), "its login can not change")
 		r.await("the end of the data", time.Minute, func() bool { return r.DeleteResource(r.ctx, "shop", "db") == nil })
 		r.await("another login", time.Minute, func() bool { return build(text("  db: {type: postgres}", "")) == nil })

@@ -28,9 +28,12 @@ services:
 `
 	r, dir := start(t, "", 1, 1), t.TempDir()
 	r.BaseImages("postgres")
-	deploy := func(changes ...string) string {
+	write := func(changes ...string) {
 		r.check(os.WriteFile(filepath.Join(dir, "slipway.yml"), []byte(strings.NewReplacer(changes...).Replace(first)), 0o644))
-		return r.Must("deploy", dir, "-a", "shop")
+	}
+	deploy := func(changes ...string) {
+		write(changes...)
+		r.Must("deploy", dir, "-a", "shop")
 	}
 	add := func(service, word, want string) {
 		t.Helper()
@@ -51,7 +54,8 @@ echo "rows $rows, file $(cat $FILE)."`, word), "rows "+want+", file "+want+".")
 	add("web", "d", "abcd")
 
 	r.Must("resources", "backup", "database", "-a", "shop")
-	r.mentions(deploy("database", "other"), `"renamedFrom: database" to resource other`)
+	write("database", "other")
+	r.mentions(r.Must("deploy", dir, "--yes", "-a", "shop"), `"renamedFrom: database" to resource other`)
 	r.mentions(r.Must("resources", "export", "database", "-a", "shop"), "a\nb\nc\nd\n")
 	r.Must("resources", "copy", "database", "other", "-a", "shop")
 	add("web", "e", "abcde")

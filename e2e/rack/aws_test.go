@@ -250,7 +250,7 @@ func TestAppsKeepDataAtAWS(t *testing.T) {
 // diesMeanwhile kills the server while AWS creates the ledger for a release that has no other database.
 func (a *atAWS) diesMeanwhile() {
 	a.T.Helper()
-	a.deploy([]string{"--wait=false"}, "cache", "files", "ledger")
+	a.deploy([]string{"--wait=false", "--yes"}, "cache", "files", "ledger")
 	a.Await("ledger that AWS creates", 30*time.Second, func() (string, bool) {
 		out := a.Must("aws")
 		return out, regexp.MustCompile(`ledger.*creating`).MatchString(out)

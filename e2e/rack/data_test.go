@@ -81,7 +81,7 @@ func TestDataOutlivesEverything(t *testing.T) {
 	d.backsUpElsewhere()
 	d.hasTests(src)
 
-	d.deploy(src, "services: {web: {image: 'postgres:15', command: sleep 100000, deployment: {watch: 1}, scale: {cpu: 20, memory: 64}}}")
+	d.deploy(src, "services: {web: {image: 'postgres:15', command: sleep 100000, deployment: {watch: 1}, scale: {cpu: 20, memory: 64}}}", "--yes")
 	if out := d.Must("resources", "-a", d.app); strings.Count(out, "detached") != 2 {
 		t.Errorf("resources that the manifest has no more:\n%s", out)
 	}
@@ -90,10 +90,10 @@ func TestDataOutlivesEverything(t *testing.T) {
 	d.Must("apps", "delete", d.app, "--yes")
 }
 
-func (d *data) deploy(src, manifest string) {
+func (d *data) deploy(src, manifest string, flags ...string) {
 	d.T.Helper()
 	writeFile(d.T, filepath.Join(src, "slipway.yml"), manifest)
-	d.Must("deploy", src, "-a", d.app)
+	d.Must(append([]string{"deploy", src, "-a", d.app}, flags...)...)
 }
 
 func (d *data) sql(query string) string {

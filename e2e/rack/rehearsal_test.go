@@ -134,7 +134,16 @@ func (m *migrator) holdsALockAndBreaksTheOld(migration string, want api.Lock) {
 	m.manifest = strings.Replace(m.manifest, "SELECT name FROM", "SELECT id FROM", 1)
 	writeFile(m.T, filepath.Join(m.src, "slipway.yml"), m.manifest)
 	m.next(`sql "` + migration + `"`)
-	out := m.Must("deploy", m.src, "--rehearse", "-a", m.app)
+	out, code := m.Slipway("deploy", m.src, "--rehearse", "-a", m.app)
+	if code != 3 {
+		m.T.Fatalf("without consent: exit code %d\n%s", code, out)
+	}
+	contains(m.T, "the refusal", out, "rollback: NOT SAFE", "--yes", "the real data is unchanged")
+	m.sql("SELECT name FROM people") // it fails if the column has been renamed
+	if out, code = m.Slipway("promote", "-a", m.app); code != 3 {
+		m.T.Fatalf("without a second rehearsal: exit code %d\n%s", code, out)
+	}
+	out = m.Must("promote", "--rehearse", "--yes", "-a", m.app)
 	m.T.Log(out)
 	contains(m.T, "the deployment", out, "old web on the new schema: unhealthy", "rollback: NOT SAFE")
 	contains(m.T, "the receipt", m.Must("why", string(m.deployment().ID), "-a", m.app), want.Mode+" on "+want.Table)

@@ -84,7 +84,7 @@ func TestResourcesKeepTheirData(t *testing.T) {
 	dump := filepath.Join(src, "dump.sql")
 	r.Must("resources", "export", "database", "-f", dump, "-a", app)
 	writeFile(t, filepath.Join(src, "slipway.yml"), "services: {web: {image: 'postgres:15', command: 'httpd -f -p 3000', port: 3000, scale: {cpu: 20, memory: 64}, health: {disable: true}}}")
-	r.Must("deploy", src, "-a", app)
+	r.Must("deploy", src, "--yes", "-a", app)
 	contains(t, "resources that the manifest has no more", r.Must("resources", "-a", app), "detached")
 	writeFile(t, filepath.Join(src, "slipway.yml"), backed)
 	r.Must("deploy", src, "-a", app)
@@ -177,7 +177,7 @@ func (r *rack) forgets(src, app string) {
 	manifest := strings.Replace(backed, "postgres, options", "postgres, image: 'postgres:15', options", 1)
 	without := regexp.MustCompile(`(?s)resources:\n  database.*?\n  cache`).ReplaceAllString(manifest, "resources:\n  cache")
 	writeFile(r.T, filepath.Join(src, "slipway.yml"), strings.NewReplacer("[database, cache]", "[cache]", `psql "$DATABASE_URL" -qc "CREATE TABLE IF NOT EXISTS visits (at timestamptz)" && `, "").Replace(without))
-	r.Must("deploy", src, "-a", app)
+	r.Must("deploy", src, "--yes", "-a", app)
 	if said, code := r.Slipway("resources", "delete", "database", "-a", app); code == 0 || !strings.Contains(said, "--yes") {
 		r.T.Errorf("data are deleted without a question: exit code %d\n%s", code, said)
 	}

@@ -124,7 +124,7 @@ func requestsWaitForTheSuccessor(t *testing.T, r *rack) {
 	r.succeeds(app, "web", "releases", "rollback", "v1")
 	r.Must("deploy", r.source(app, 1, "    volumes: [data:/data]\n    singleton: true\n"), "-a", app)
 	r.succeeds(app, "web", "restart", "web")
-	r.Must("deploy", r.source(app, 1, ""), "-a", app) // neither singleton nor volume
+	r.Must("deploy", r.source(app, 1, ""), "--yes", "-a", app) // neither singleton nor volume
 	r.Must("deploy", r.source(app, 1, "    volumes: [data:/data]\n"), "-a", app)
 	refusedWithoutASuccessor(t, r, app)
 	l.end(t)

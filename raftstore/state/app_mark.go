@@ -14,7 +14,7 @@ type (
 		App    api.AppName
 		Locked bool
 	}
-	// LockData sets the lock and api.App.DataLocked, which stays until the lock is cleared.
+	// LockData sets the lock and api.App.DataLocked. Only servers up to version 0.6 propose it.
 	LockData struct{ App api.AppName }
 	// ExpireApp sets when the leader deletes the app. Zero is never.
 	ExpireApp struct {

@@ -104,7 +104,7 @@ func (cmd CreateDeployment) apply(c *change) *api.Error {
 	if c.needsFinalBackup(&a, &d) {
 		d.FinalBackup = &api.FinalBackup{}
 	}
-	if cmd.needsDetachBackup(&a) {
+	if c.needsDetachBackup(a, cmd) {
 		d.DetachBackup = &api.FinalBackup{}
 	}
 	a.Deployment = d.ID

@@ -17,15 +17,18 @@ func checkPlan(a *api.App, plan *api.DeploymentPlan) *api.Error {
 		a.Release, a.Name)
 }
 
-// needsDetachBackup reports whether a deployment first backs up the data that it detaches. A rollback that somebody has
-// confirmed may be ending an outage, so it does not wait.
-func (cmd CreateDeployment) needsDetachBackup(a *api.App) bool {
+// needsDetachBackup reports whether a deployment first backs up the data that it detaches. A rollback may be ending an
+// outage, so it does not wait.
+func (c *change) needsDetachBackup(a api.App, cmd CreateDeployment) bool {
+	if c.older().onlyDataLocksProtectCopies() {
+		a.Locked = a.DataLocked
+	}
 	plan := cmd.Deployment.Plan
 	inRack := slices.ContainsFunc(plan.Detached(), func(d api.PlannedData) bool { return d.Home != "" })
 	return inRack && !a.Disposable() && !(cmd.AtOnce && plan.Confirmed)
 }
 
-// LeftBehind is data that a deployment has detached without anybody's consent.
+// LeftBehind is data that a deployment has detached without anybody's consent, as version 0.6 allowed.
 type LeftBehind struct {
 	api.PlannedData
 	By *api.Deployment
@@ -33,7 +36,6 @@ type LeftBehind struct {
 
 // LeftBehind returns an app's data that was detached without consent, and has been neither reattached nor deleted. The
 // rack keeps its deployment and its last release, so that a rollback can bring it back.
-// Deploying the active release again with api.ConsentAll gives the consent afterwards.
 func (v *View) LeftBehind(a *api.App) (all []LeftBehind) {
 	active, ok := v.Release(a.Release)
 	if !ok {

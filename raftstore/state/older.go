@@ -278,3 +278,6 @@ func (o older) perNodeVolumesLackBackups() bool { return o < FormatV07 }
 
 // The rack does not record that an admin has decided against a backup bucket.
 func (o older) bucketCannotBeDeclined() bool { return o < FormatV07 }
+
+// The data of a locked preview or trial is disposable, unless the lock was set by LockData.
+func (o older) onlyDataLocksProtectCopies() bool { return o < FormatV07 }

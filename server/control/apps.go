@@ -78,9 +78,6 @@ func (s *Server) DeleteApp(ctx context.Context, r *pb.AppRequest) error {
 // LockApp sets or clears the lock that keeps an app from being deleted.
 func (s *Server) LockApp(ctx context.Context, r *pb.LockAppRequest) error {
 	cmd := state.LockApp{App: api.AppName(r.GetApp()), Locked: r.GetLocked()}
-	if cmd.Locked && r.GetData() {
-		return s.changeApp(ctx, r.GetApp(), r.GetRequestId(), state.LockData{App: cmd.App})
-	}
 	return s.changeApp(ctx, r.GetApp(), r.GetRequestId(), cmd)
 }
 
@@ -104,7 +101,7 @@ func appInfo(v *state.View, a *api.App, troubles []api.Trouble) api.AppInfo {
 	info := api.AppInfo{
 		Name: a.Name, Status: appStatus(v, a), Release: a.Release, Deployment: a.Deployment,
 		Locked: a.Locked, Created: a.Created, Pauses: a.Pauses, Origin: a.Origin, Expires: a.Expires,
-		Preview: a.Preview, Closed: a.Closed, Confined: a.Confined, Team: a.Team, DataLocked: a.DataLocked,
+		Preview: a.Preview, Closed: a.Closed, Confined: a.Confined, Team: a.Team,
 	}
 	if r, ok := v.Release(a.Release); ok {
 		info.ReleaseNumber = r.Number

@@ -84,7 +84,7 @@ func (s *Server) setEnv(
 			return releaseInfo(v, a, like), false, nil
 		}
 		next.release.ID, next.release.Author = id, req.actor
-		if made, err = s.releases.Compile(next.release, next.env); err != nil {
+		if made, err = s.compileEnv(v, a, next); err != nil {
 			return info, false, err
 		}
 		if next.pending != nil {
@@ -107,6 +107,14 @@ func (s *Server) setEnv(
 		return info, false, err
 	}
 	return releaseInfo(v, a, stored), false, nil
+}
+
+// compileEnv creates the release of a change. One with a build that was live before is a rollback, and keeps the data.
+func (s *Server) compileEnv(v *state.View, a *api.App, next envPlan) (*api.Release, error) {
+	if build := next.release.Build; releases.ReturnsToBuild(v, a, build) {
+		return s.releases.CompileBack(v, a, releases.LastLive(v, a.Name, build), next.release, next.env)
+	}
+	return s.releases.Compile(next.release, next.env)
 }
 
 // envDescription names what changed: "env add:FOO change:BAR remove:BAZ".

@@ -17,9 +17,6 @@ import (
 // that release has failed to deploy, the change gets the deployed build, as it does without a parent.
 const newestParent = "newest"
 
-// newestBuildParent is like newestParent, but passes over the builds of tests. The Convox API uses it.
-const newestBuildParent = "newest-build"
-
 // envPlan is the effect of a changed environment on the existing releases. The new release has the build that was
 // deployed last, so that a changed variable never starts code that nobody promoted. If a newer release waits to be
 // promoted, it gets the change too, in a new release that becomes the newest one.
@@ -42,8 +39,6 @@ func (s *Server) planEnv(v *state.View, a *api.App, base *api.Release, r *pb.Set
 		if any && failedToDeploy(v, base) {
 			build = deployed
 		}
-	case newestBuildParent:
-		build = newestToDeploy(v, base, deployed)
 	case "":
 		if any {
 			build = deployed
@@ -71,8 +66,7 @@ func (s *Server) planEnv(v *state.View, a *api.App, base *api.Release, r *pb.Set
 	active, ok := v.Release(a.Release)
 	newer := base.ID != "" && (!ok || base.Number > active.Number)
 	succeeded := env.ID == base.ID && build.Build == base.Build // the new release itself replaces base
-	choseBuild := r.GetBuild() != "" || r.GetParent() == newestBuildParent
-	if newer && !succeeded && !choseBuild {
+	if newer && !succeeded && r.GetBuild() == "" {
 		if err := next.setPending(s, base, r); err != nil {
 			return next, err
 		}
@@ -88,21 +82,6 @@ func failedToDeploy(v *state.View, r *api.Release) bool {
 		}
 	}
 	return false
-}
-
-// newestToDeploy returns the newest release up to base whose build is meant to be deployed, or base if there is none.
-// A development build counts only if it is that of deployed, which may be nil.
-func newestToDeploy(v *state.View, base, deployed *api.Release) *api.Release {
-	for r := range v.Releases(base.App) {
-		b, ok := v.Build(r.Build)
-		if !ok || r.Number > base.Number {
-			continue
-		}
-		if !b.Options.Development || deployed != nil && deployed.Build == b.ID {
-			return r
-		}
-	}
-	return base
 }
 
 // setPending records the release that still waits to be promoted.

@@ -75,7 +75,7 @@ func (s *Server) rebuild(ctx context.Context, r *pb.CreateBuildRequest) (*api.Bu
 		Notes: b.Notes, Options: pb.Marshal(api.BuildOptions{Promote: true, KeepImages: true, Args: secrets.Args}),
 	}
 	if b.Held && a.Held != nil {
-		held := *cmp.Or(b.Stored, a.Held)
+		held := *cmp.Or(releases.WithKeptData(v, a, b).Stored, a.Held)
 		held.Revision, held.Settled = a.Held.Revision, a.Held.Settled
 		again.Held = pb.Marshal(held)
 	}

@@ -13,7 +13,7 @@ import (
 // reviewBuild refuses a build whose deployment needs consent, so that nobody waits for a build to be asked. The
 // deployment is reviewed again when the build ends.
 func (s *Server) reviewBuild(v *state.View, a *api.App, b *api.Build, r *pb.CreateBuildRequest) error {
-	if a.Deployment == "" || b.Options.Consent == api.ConsentNone && !a.DataLocked {
+	if a.Deployment == "" {
 		return nil
 	}
 	next, err := s.unbuilt(v, a, *b, r)

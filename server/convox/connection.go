@@ -23,6 +23,7 @@ type connState struct {
 	newest      api.ReleaseID // newest release when the client listed them, or ""
 	sawReleases bool
 	envRelease  api.ReleaseID // the release whose environment the client changes
+	sawManifest api.ReleaseID // the release that the client has last read
 	sawApp      bool          // the last request was for the app itself
 	created     bool          // the client has created a release
 	sawAll      bool          // the client has listed the resources
@@ -50,7 +51,7 @@ func (v *connState) begin(secret string, app api.AppName) (looked bool) {
 	caller := sha256.Sum256([]byte(secret))
 	if app != "" && v.app != app || v.caller != caller {
 		looked, v.app, v.newest, v.sawReleases, v.envRelease = false, app, "", false, ""
-		v.sawAll = false
+		v.sawAll, v.sawManifest = false, ""
 	}
 	if v.caller != caller || time.Since(v.ended) > importPauseMax {
 		v.importing = appImport{}
@@ -93,6 +94,21 @@ func (v *connState) recordReleases(newest api.ReleaseID) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.newest, v.sawReleases, v.envRelease = newest, true, ""
+}
+
+// recordManifest records that the client has read a release.
+func (v *connState) recordManifest(id api.ReleaseID) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.sawManifest = id
+}
+
+// readManifest reports whether a release is the last one that the client has read, as `convox test` does to find the
+// test commands.
+func (v *connState) readManifest(id api.ReleaseID) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return id != "" && v.sawManifest == id
 }
 
 // recordEnv records the release whose environment the client has seen. Clients only base a change on the newest one

@@ -38,8 +38,11 @@ func processRoutes() []route {
 		},
 		{
 			method: "GET", path: "/apps/{app}/processes/{pid}", summary: "Describe a process", right: rightRead,
-			calls:  []string{"GetProcess"},
+			calls:  []string{"GetProcess", "GetRelease"},
 			answer: shapes.Process{}, serve: func(c *call) error {
+				if test, ok := parseStandIn(c.text("pid")); ok {
+					return c.json(c.describeStandIn(test))
+				}
 				p, err := c.rack.Process(c, c.app(), c.process())
 				return c.json(shapes.ProcessOf(p), err)
 			},
@@ -47,14 +50,18 @@ func processRoutes() []route {
 		{
 			method: "DELETE", path: "/apps/{app}/processes/{pid}", summary: "Stop a process; a copy of a service is replaced",
 			right: rightDeploy,
-			calls: []string{"StopProcess"}, serve: func(c *call) error {
+			calls: []string{"StopProcess", "GetRelease"}, serve: func(c *call) error {
+				if test, ok := parseStandIn(c.text("pid")); ok { // the test has stopped its own processes
+					_, err := c.describeStandIn(test)
+					return c.ok(err)
+				}
 				return c.ok(c.rack.StopProcess(c, c.app(), c.process()))
 			},
 		},
 		{
 			method: "POST", path: "/apps/{app}/services/{service}/processes",
 			summary: "Run a command in a new process of a service", right: rightDeploy,
-			calls: []string{"Run"}, params: slices.Concat([]param{
+			calls: []string{"Run", "GetRelease"}, params: slices.Concat([]param{
 				command,
 				{name: "Release", in: inHeader, most: nameMax, doc: "ID of the release; the active one by default"},
 				{name: "Cpu", in: inHeader, kind: kindNumber, least: 1, most: 1_000_000,
@@ -71,7 +78,8 @@ func processRoutes() []route {
 		{
 			method: socketMethod, path: "/apps/{app}/processes/{pid}/exec",
 			summary: "Run a command in a running process, or in one of a service", right: rightDeploy,
-			calls: []string{"Session", "GetProcess"}, params: append([]param{
+			calls: []string{"Session", "GetProcess", "GetRelease", "GetEnv", "ListResources", "Run", "StopProcess"},
+			params: append([]param{
 				command,
 				{name: "Tty", in: inHeader, kind: kindBool, doc: "give the command a terminal; true by default"},
 				{name: "Entrypoint", in: inHeader, kind: kindBool, doc: "run the command through the entrypoint of the image"},
@@ -136,6 +144,9 @@ func runProcess(c *call) error {
 	if err != nil {
 		return err
 	}
+	if test, ok, err := c.announcedTest(words); ok || err != nil {
+		return c.json(test.process(c.app()), err)
+	}
 	p, err := c.rack.Run(c, c.app(), client.Run{
 		Service: c.service(), Command: words, Release: c.text("Release"), Detach: true, Timeout: runMax,
 		CPU: api.MilliCPU(c.number("Cpu", 0)), Memory: memory,
@@ -160,6 +171,11 @@ func execute(c *call) error {
 	words, err := c.words()
 	if err != nil {
 		return err
+	}
+	if tests, err := c.requestedTest(words); err != nil {
+		return err
+	} else if tests != nil {
+		return c.runTest(tests)
 	}
 	e := client.Exec{
 		Process: c.process(), Service: api.ServiceName(c.text("pid")), Command: words,

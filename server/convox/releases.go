@@ -25,7 +25,7 @@ func releaseRoutes() []route {
 		},
 		{
 			method: "POST", path: "/apps/{app}/releases",
-			summary: "Create a release with another environment or build; by default, it has the newest build",
+			summary: "Create a release with another environment or build; by default, it has the deployed build",
 			right:   rightDeploy,
 			calls:   []string{"SetEnv", "GetEnv", "GetRelease", "ListReleases"},
 			params: []param{
@@ -44,12 +44,15 @@ func releaseRoutes() []route {
 				if err != nil {
 					return err
 				}
+				c.conn.recordManifest(r.ID)
 				return c.release(r)
 			},
 		},
 		{
-			method: "POST", path: "/apps/{app}/releases/{id}/promote", summary: "Deploy a release", right: rightDeploy,
-			calls: []string{"Promote", "GetProposal"},
+			method: "POST", path: "/apps/{app}/releases/{id}/promote",
+			summary: "Deploy a release; a destructive plan fails with 409, and waits for approval as a proposal",
+			right:   rightDeploy,
+			calls:   []string{"Promote", "GetProposal"},
 			params: []param{
 				{name: "force", in: inForm, kind: kindBool, doc: "ignored: a new deployment always replaces the one in progress"},
 				{name: "development", in: inForm, kind: kindBool, doc: "not used"},
@@ -60,7 +63,7 @@ func releaseRoutes() []route {
 					doc: "ignored: a deployment that makes no progress fails by itself"},
 			},
 			serve: func(c *call) error {
-				_, err := c.rack.Promote(c, c.app(), c.text("id"))
+				_, err := c.rack.Promote(client.WithConsent(c, api.ConsentHold), c.app(), c.text("id"))
 				if id := api.Rebuilding(err); id != "" {
 					err = awaitRebuild(c, id)
 				}
@@ -143,25 +146,15 @@ func createRelease(c *call) error {
 	return c.release(r)
 }
 
-// setEnv creates the release for a change. Unless the client names a build or a parent, it gets the newest build, as in
-// Convox: pipelines build first, then set a variable, and promote that release.
+// setEnv creates the release for a change. Unless the client names a build or a parent, it gets the deployed build, so
+// that a changed variable never starts code that nobody has promoted.
 func (c *call) setEnv(change client.EnvChange) (api.ReleaseInfo, error) {
-	if change.Build != "" {
-		return c.rack.SetEnv(c, c.app(), change)
-	}
-	if change.Parent != "" {
+	if change.Build == "" && change.Parent != "" {
 		parent, err := c.rack.Release(c, c.app(), change.Parent)
 		if err != nil {
 			return api.ReleaseInfo{}, err
 		}
 		change.Build = parent.Build // so that the rack adds no second release for a build that is not promoted yet
-		return c.rack.SetEnv(c, c.app(), change)
 	}
-	change.Parent = client.NewestBuild
-	r, err := c.rack.SetEnv(c, c.app(), change)
-	if api.CodeOf(err) == api.CodeNotFound { // during an upgrade, the leader may not know this parent yet
-		change.Parent = ""
-		return c.rack.SetEnv(c, c.app(), change)
-	}
-	return r, err
+	return c.rack.SetEnv(c, c.app(), change)
 }

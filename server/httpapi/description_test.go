@@ -140,7 +140,7 @@ const frame = `{
 "securitySchemes": {"token": {"type": "http", "scheme": "bearer"}},
 "parameters": {
 "Key": {"name": "Idempotency-Key", "in": "header", "description": "The same request with the same key takes effect once.", "schema": {"type": "string", "maxLength": 255}},
-"PlanConsent": {"name": "Slipway-Consent", "in": "header", "description": "What to do if a deployment would leave data behind, remove the last public service, drop a cron job that nobody removed, or run a guessed hook for the first time: ask refuses it, hold requires approval, and yes confirms it.", "schema": {"type": "string"}},
+"PlanConsent": {"name": "Slipway-Consent", "in": "header", "description": "What to do if the plan of a deployment is destructive, for example because it leaves data behind: yes confirms it, hold requires approval, and ask or no header refuses it.", "schema": {"type": "string"}},
 "PageLimit": {"name": "limit", "in": "query", "description": "Return at most this many items. Without limit and cursor, the whole list is returned.", "schema": {"type": "integer", "minimum": 1, "maximum": 1000}},
 "PageCursor": {"name": "cursor", "in": "query", "description": "The Slipway-Next-Cursor header of the previous page.", "schema": {"type": "string"}},
 "StreamHeartbeat": {"name": "heartbeat", "in": "query", "description": "Send an empty line at this interval, in seconds.", "schema": {"type": "integer", "minimum": 1, "maximum": 3600}},

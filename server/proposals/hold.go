@@ -43,9 +43,6 @@ func (rn *Runner) HoldBuild(ctx context.Context, b *api.Build, end state.EndBuil
 	held = held || rb != nil
 	next := rb.expected(releases.Candidate{Release: end.Release, Images: end.Images})
 	plan, unconfirmed, err := releases.Review(v, next, b.Options.Consent)
-	if err != nil && b.Options.Consent == api.ConsentNone {
-		return nil, err
-	}
 	unconfirmed = unconfirmed || err != nil // the losses have changed during the build, and nobody is there to ask
 	if !held && !unconfirmed {
 		end.Deployment.Plan = plan
@@ -84,6 +81,9 @@ func finalPlan(v *state.View, p *state.Proposal, next releases.Candidate) (*api.
 	if unconfirmed || err != nil {
 		return nil, api.Errorf(api.CodeConflict, "its deployment now %s, which nobody has confirmed; deploy or propose it again",
 			plan.Losses())
+	}
+	if p.Consent == api.ConsentAll { // an approval does not take back what the author has accepted
+		releases.AcceptAll(v, plan)
 	}
 	return plan, nil
 }

@@ -46,7 +46,7 @@ func (rn *Runner) keepKind(
 	}
 	p.theirs = *state.HeldAt(from, origin)
 	if isHeld(p.running) {
-		p.ours = *state.HeldAt(a, p.running)
+		p.ours = *releases.HeldWithKeptData(v, a, p.running, state.HeldAt(a, p.running))
 	}
 	copied.Held, copied.Stored = true, v.StoredWithBuild(&p.theirs)
 	if state.OnlyPromoted(a) == nil { // a change of the manifest builds this source again
@@ -109,7 +109,7 @@ func (p *heldPromotion) ownChanges() []api.ManifestChange {
 	return edit.OwnEdits(wanted, p.theirs, []edit.Version{{Held: p.theirs, Received: true}})
 }
 
-// build returns the build with as many of the app's own changes as possible. Its notes name the others.
+// build returns the build with as many of the app's own changes as possible. It names the others.
 func (p *heldPromotion) build() *api.Build {
 	own := p.ownChanges()
 	if b, ok := p.with(own); ok {
@@ -129,7 +129,9 @@ func (p *heldPromotion) build() *api.Build {
 		progress = len(own) < before
 	}
 	best = cmp.Or(best, p.copied)
-	if len(own) > 0 {
+	if p.view.Format() >= state.FormatV07 {
+		best.Dropped = edit.Describe(own)
+	} else if len(own) > 0 { // a plan cannot store them until the upgrade is finished
 		best.Notes = append(best.Notes, "these changes to "+string(p.app.Name)+" are not kept, because they do not "+
 			"work with the promoted build: "+strings.Join(edit.Describe(own), "; "))
 	}

@@ -73,6 +73,7 @@ func (rn *Runner) withNewImages(v *state.View, p *state.Proposal, a *api.App, id
 	if !ok || !found {
 		return nil, api.NotFound("build", string(p.Trial.Fetch), nil)
 	}
+	runs = releases.WithKeptData(v, a, runs)
 	secrets, err := rn.cfg.Secrets.Build(runs)
 	if err != nil {
 		return nil, err

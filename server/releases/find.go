@@ -82,3 +82,13 @@ func FindBuild(v *state.View, a *api.App, id string) (*api.Build, error) {
 	}
 	return nil, api.NotFoundSee("build", id, known, "slipway builds -a "+string(a.Name))
 }
+
+// activeRelease returns the active release of an app; nil if it has none.
+func activeRelease(v *state.View, app api.AppName) *api.Release {
+	a, ok := v.App(app)
+	if !ok {
+		return nil
+	}
+	r, _ := v.Release(a.Release)
+	return r
+}

@@ -27,7 +27,7 @@ func (mk *Maker) Notes(r *api.Release) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return slices.Concat(read.Notes, planNotes(v, r), upgradeNotes(v, r), ofCopy, mk.overlayNotes(r),
+	return slices.Concat(read.Notes, upgradeNotes(v, r), ofCopy, mk.overlayNotes(r),
 		mk.riskNotes(v, r), notesAtAWS(v, r)), nil
 }
 

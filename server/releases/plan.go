@@ -62,6 +62,12 @@ func Plan(v *state.View, next Candidate) *api.DeploymentPlan {
 	if next.Back && slices.ContainsFunc(running, func(r *api.Release) bool { return r.Build != next.Release.Build }) {
 		plan.Migration = crossedMigration(v, next.Release)
 	}
+	if active, ok := v.Release(plan.From); ok && !next.Back && v.Format() >= state.FormatV07 {
+		plan.Breaks = brokenInRehearsal(v, active, next)
+		if LastLive(v, active.App, next.Release.Build) == nil {
+			plan.Dropped = next.build(v).Dropped
+		}
+	}
 	return plan
 }
 
@@ -165,6 +171,11 @@ func (c Candidate) digests(v *state.View, spec *api.ServiceSpec) [2]string {
 	}
 	if c.Images == nil {
 		c.Images = Images(v, c.Release)
+	}
+	if spec.Resource != "" && c.Images[spec.Name].Digest == "" { // it keeps its image, as in PinResourceImages
+		if before, then := lastDeployed(v, c.Release.App, spec.Name); before != nil && then.Image == spec.Image {
+			return [2]string{Images(v, before)[spec.Name].Digest}
+		}
 	}
 	return [2]string{c.Images[spec.Name].Digest, c.Images[api.InitImage(spec.Name)].Digest}
 }

@@ -179,7 +179,7 @@ func TestConsentCoversOnlyTheHookThatWasShown(t *testing.T) {
 	if _, _, err := Review(p.View(), other, consent); api.ReasonOf(err) != api.ReasonNeedsConsent {
 		t.Errorf("another command with that consent: %v", err)
 	}
-	if plan, hold, err := Review(p.View(), shown, api.ConsentNone); err != nil || hold || plan.Confirmed {
+	if plan, hold, err := Review(p.View(), shown, ""); api.ReasonOf(err) != api.ReasonNeedsConsent || hold {
 		t.Errorf("a script: %+v, hold %t, %v", plan, hold, err)
 	}
 	if _, hold, err := Review(p.View(), shown, api.ConsentHold); err != nil || !hold {

@@ -15,19 +15,33 @@ func Review(v *state.View, next Candidate, consent api.Consent) (plan *api.Deplo
 	plan = Plan(v, next)
 	a, ok := v.App(next.Release.App)
 	switch {
-	case !ok || !plan.Destructive():
-		plan.Confirmed = consent == api.ConsentAll && next.Release.ID == plan.From // see View.LeftBehind
-	case consent == api.ConsentAll, consent == plan.Consent(), a.Disposable():
+	case !ok:
+	case consent == api.ConsentAll, a.Disposable():
+		AcceptAll(v, plan)
+	case !plan.Destructive():
+	case consent == plan.Consent(), isSafeRollback(v, a, next, plan):
 		plan.Confirmed = true
 	case consent == api.ConsentHold:
 		hold = true
-	case consent != api.ConsentNone:
+	case consent == api.ConsentAsk: // the client asks its user
 		err = needsConsent(v, a, next, plan, "")
-	case a.DataLocked:
-		err = needsConsent(v, a, next, plan, "; the app's data is locked, so nothing was deployed; "+
-			"to confirm, use a terminal, the flag --yes, or the HTTP header Slipway-Consent: "+string(plan.Consent()))
+	default:
+		err = needsConsent(v, a, next, plan, "; nothing was deployed; to confirm, pass --yes, "+
+			"or send the HTTP header Slipway-Consent: "+string(plan.Consent()))
 	}
 	return plan, hold, err
+}
+
+// AcceptAll records that a plan has consent to any loss, even to one that its deployment has yet to find.
+func AcceptAll(v *state.View, plan *api.DeploymentPlan) {
+	plan.Confirmed, plan.AcceptsAll = true, v.Format() >= state.FormatV07
+}
+
+// isSafeRollback reports whether a deployment goes back to code that has been live, and keeps all the data that it can.
+// It may be ending an outage, so it does not wait for consent.
+func isSafeRollback(v *state.View, a *api.App, next Candidate, plan *api.DeploymentPlan) bool {
+	back := next.Back || ReturnsToBuild(v, a, next.Release.Build) && len(plan.Breaks)+len(plan.UntriedHooks()) == 0
+	return back && dataToKeep(v, a, next.Release).Empty()
 }
 
 // consentMax is longer than any valid consent.
@@ -53,6 +67,9 @@ func needsConsent(v *state.View, a *api.App, next Candidate, plan *api.Deploymen
 func effectOnData(plan *api.DeploymentPlan) string {
 	if len(plan.UntriedHooks()) > 0 {
 		return "that command can change the app's data, and a rollback does not undo that"
+	}
+	if len(plan.Breaks) > 0 {
+		return "the app may fail until the new release is ready, and a rollback does not undo the migration"
 	}
 	return "no data is deleted"
 }
@@ -94,27 +111,4 @@ func dataAdvice(plan *api.DeploymentPlan) (all []string) {
 		}
 	}
 	return all
-}
-
-// planNotes warns about a release whose deployment is destructive and unconfirmed. Notes reach every client, including
-// those that know nothing about plans.
-func planNotes(v *state.View, r *api.Release) []string {
-	a, ok := v.App(r.App)
-	if !ok || a.Disposable() {
-		return nil
-	}
-	var plan *api.DeploymentPlan
-	if d, ok := v.Deployment(a.Deployment); ok && d.Release == r.ID && d.Plan != nil {
-		plan = d.Plan
-	} else if active, ok := v.Release(a.Release); ok && r.Number > active.Number {
-		plan = Plan(v, Candidate{Release: r})
-	}
-	if !plan.Destructive() || plan.Confirmed {
-		return nil
-	}
-	warning := "this release " + plan.Losses() + "; " + effectOnData(plan)
-	if plan.From != "" && len(plan.UntriedHooks()) == 0 {
-		warning += "; to undo its deployment, run: " + api.RollbackCommand(a.Name, plan.From)
-	}
-	return append([]string{warning}, advice(v, plan, Candidate{Release: r})...)
 }

@@ -86,6 +86,36 @@ func migratesDifferently(v *state.View, r, other *api.Release) bool {
 	})
 }
 
+// brokenInRehearsal returns the services of the active release that failed on the new schema when the hooks of a
+// candidate were last rehearsed. Without this, promoting the release again without a rehearsal would need no consent.
+func brokenInRehearsal(v *state.View, active *api.Release, next Candidate) []api.ServiceName {
+	if next.Unbuilt {
+		return nil
+	}
+	for d := range v.Deployments(active.App) {
+		tried, ok := v.Release(d.Release)
+		before, known := v.Release(d.Previous)
+		switch {
+		case !ok || !known:
+		case before.Build != active.Build || d.Hooked && len(d.Rehearsal.Broken()) > 0: // or the migration has run since
+			return nil
+		case d.Rehearsal != nil && len(d.Rehearsal.Old) > 0 && sameMigrations(v, tried, next):
+			return d.Rehearsal.Broken()
+		}
+	}
+	return nil
+}
+
+// sameMigrations reports whether a candidate runs all the before-promote hooks of a release, in the same images.
+func sameMigrations(v *state.View, r *api.Release, next Candidate) bool {
+	values, nextValues := edit.ValuesOf(r.Manifest), edit.ValuesOf(next.Release.Manifest)
+	return !slices.ContainsFunc(r.Services, func(spec api.ServiceSpec) bool {
+		keys := hookKeys(api.PlannedHook{Service: spec.Name, Hook: api.HookBefore})
+		return slices.Contains(spec.Hooks, api.HookBefore) &&
+			(!values.Same(nextValues, keys...) || Images(v, r)[spec.Name].Digest != next.digests(v, &spec)[0])
+	})
+}
+
 // restorableBefore returns the databases of back that can be restored to the moment before a release's migration. One
 // whose data has been replaced since then may have been restored already.
 func restorableBefore(v *state.View, r, back *api.Release) (names []api.ResourceName) {

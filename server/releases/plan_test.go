@@ -84,7 +84,7 @@ func site(name api.ServiceName, volumes ...string) api.ServiceSpec {
 	return spec
 }
 
-func TestPlanNotes(t *testing.T) {
+func TestNoAnswerIsNotConsent(t *testing.T) {
 	p := newPlannedApp(t, api.App{})
 	p.deploy(p.build("a", site("web", "data")))
 	internal := site("web", "data")
@@ -96,11 +96,46 @@ func TestPlanNotes(t *testing.T) {
 		"removes the app's last public service (web)":          internal,
 		"": site("web", "data", "files"),
 	} {
-		got := strings.Join(planNotes(p.View(), p.build("a", spec).Release), "\n")
-		if !strings.Contains(got, want) || want == "" && got != "" {
-			t.Errorf("the notes are %q, want %q", got, want)
+		for _, consent := range []api.Consent{"", "no", "0123456789abcdef01234567"} {
+			plan, hold, err := Review(p.View(), p.build("a", spec), consent)
+			if hold || plan.Confirmed || (err == nil) != (want == "") {
+				t.Fatalf("%q with the consent %q: %+v, hold %t, %v", want, consent, plan, hold, err)
+			}
+			if err != nil && (api.CodeOf(err) != api.CodeConflict || !strings.Contains(err.Error(), want) ||
+				!strings.Contains(err.Error(), "--yes")) {
+				t.Errorf("the refusal is %q, want %q and the flag", err, want)
+			}
 		}
 	}
+}
+
+func TestRollbackNeedsConsentOnlyIfItCouldHaveKeptData(t *testing.T) {
+	for name, c := range map[string]struct {
+		then, now []api.ServiceSpec
+		refused   bool
+	}{
+		"an unmounted volume":  {[]api.ServiceSpec{site("web")}, []api.ServiceSpec{site("web", "data")}, true},
+		"a service that goes":  {[]api.ServiceSpec{site("web")}, []api.ServiceSpec{site("web"), site("admin", "data")}, false},
+		"no public service":    {[]api.ServiceSpec{{Name: "worker"}}, []api.ServiceSpec{site("web")}, false},
+		"the data of the past": {[]api.ServiceSpec{site("web", "data")}, []api.ServiceSpec{siteWithOther()}, false},
+	} {
+		p := newPlannedApp(t, api.App{})
+		old := p.build("a", c.then...)
+		p.deploy(old)
+		p.deploy(p.build("b", c.now...))
+		for _, old.Back = range []bool{true, false} { // the Convox CLI rolls back with a promotion
+			if plan, _, err := Review(p.View(), old, ""); !plan.Destructive() || (err != nil) != c.refused {
+				t.Errorf("%s: %+v, %v", name, plan, err)
+			}
+		}
+	}
+}
+
+// siteWithOther has another volume at the path of the volume data.
+func siteWithOther() api.ServiceSpec {
+	spec := site("web", "data")
+	spec.Volumes[0].Name = "other"
+	return spec
 }
 
 func TestPlanSaysWhyAnImageChanges(t *testing.T) {
@@ -151,6 +186,42 @@ func TestPlanIsAboutWhatRunsNow(t *testing.T) {
 	p.Must(state.UpdateDeployment{Deployment: d})
 	if err := p.Try(outdated).Err; err == nil || err.Code != api.CodeUnavailable {
 		t.Errorf("a deployment with an outdated plan: %v", err)
+	}
+}
+
+func TestAnUnsafeMigrationNeedsConsentWithoutASecondRehearsal(t *testing.T) {
+	p := newPlannedApp(t, api.App{})
+	p.deploy(p.build("old", site("web")))
+	migrating := site("web")
+	migrating.Hooks = []api.Hook{api.HookBefore}
+	unsafe := p.build("new", migrating)
+	cmd := p.deployment(unsafe)
+	cmd.Deployment.Rehearsal = RehearsalIf(true)
+	p.Must(cmd, state.PutRehearsal{Deployment: cmd.Deployment.ID, Rehearsal: api.Rehearsal{
+		Status: api.RehearsalFailed, Old: []api.OldService{{Service: "web", Health: api.HealthUnhealthy}},
+	}}, state.UpdateDeployment{Deployment: api.Deployment{ID: cmd.Deployment.ID, Status: api.DeployFailed}})
+
+	for name, c := range map[string]struct {
+		next    Candidate
+		refused bool
+	}{
+		"the same release":   {unsafe, true},
+		"the same image":     {p.build("new", migrating), true},
+		"a mended migration": {p.build("mended", migrating), false},
+		"the running image":  {p.build("old", site("web")), false},
+	} {
+		if _, _, err := Review(p.View(), c.next, ""); (api.ReasonOf(err) == api.ReasonNeedsConsent) != c.refused {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestPlanOfALockedPreviewNeedsConsent(t *testing.T) {
+	p := newPlannedApp(t, api.App{Preview: &api.PreviewOf{}})
+	p.deploy(p.build("a", site("web", "data")))
+	p.Must(state.LockApp{App: "shop", Locked: true})
+	if _, _, err := Review(p.View(), p.build("a", site("web")), ""); api.ReasonOf(err) != api.ReasonNeedsConsent {
+		t.Errorf("without consent: %v", err)
 	}
 }
 

@@ -95,8 +95,7 @@ func volumeUses(services []api.ServiceSpec) (all []volumeUse) {
 	for i := range services {
 		spec := &services[i]
 		for _, volume := range spec.Volumes {
-			directory, _, _ := strings.Cut(volume.Directory(0), "@")
-			if place := (placeOfData{spec.Home(), directory, volume.PerCopy}); volume.Kept() && !seen[place] {
+			if place := placeOf(spec, volume); volume.Kept() && !seen[place] {
 				seen[place] = true
 				all = append(all, volumeUse{spec, volume, place})
 			}

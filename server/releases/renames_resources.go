@@ -29,7 +29,7 @@ func storedIn(services []api.ServiceSpec) (stored storedNames) {
 // storedFor returns the first names of the renamed resources in a new release, whose build may not exist yet.
 func storedFor(v *state.View, r Draft, o manifest.Options) (storedNames, error) {
 	if r.Built != nil {
-		return storedIn(r.Built), nil
+		return storedIn(slices.Concat(r.Built, keptResources(v, r))), nil
 	}
 	o.SkipRequired = r.Lenient
 	m, err := LoadRenamed(v, r.App, r.Manifest, o)
@@ -37,6 +37,16 @@ func storedFor(v *state.View, r Draft, o manifest.Options) (storedNames, error) 
 		return nil, err
 	}
 	return storedIn(m.Specs()), nil
+}
+
+// keptResources returns the running resources that a rollback has added to the manifest of a draft's build.
+func keptResources(v *state.View, r Draft) []api.ServiceSpec {
+	b, stored := v.Build(r.Build)
+	active := activeRelease(v, r.App)
+	if !stored || active == nil || b.Manifest == r.Manifest {
+		return nil
+	}
+	return addedResources(r.Built, active)
 }
 
 // LoadRenamed loads a new manifest of an app so that its renamed resources keep their services.
@@ -157,7 +167,7 @@ func (h history) checkTakesOver(spec *api.ServiceSpec, service api.ServiceName) 
 		return nil
 	}
 	return api.Errorf(api.CodeConflict, "resource %s cannot be renamed to %s, which was deployed already and has its own "+
-		"data; to discard that data, roll back to a release without %[2]s, run `slipway resources remove %[3]s -a %[4]s`, "+
+		"data; to discard that data, deploy a manifest without %[2]s, run `slipway resources remove %[3]s -a %[4]s`, "+
 		"and deploy again; to keep both, remove renamedFrom", spec.RenamedFrom, name, stored, h.app)
 }
 

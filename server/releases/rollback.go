@@ -61,7 +61,7 @@ func (mk *Maker) RolledBack(
 	if err != nil {
 		return nil, err
 	}
-	r, err := mk.Compile(Draft{
+	r, err := mk.CompileBack(v, a, old, Draft{
 		ID: id, App: a.Name, Build: old.Build, Manifest: old.Manifest, Author: author, Made: generated,
 		Description: fmt.Sprintf("%s, with the variables of v%d", description, active.Number),
 	}, env)
@@ -76,7 +76,7 @@ func (mk *Maker) RolledBack(
 }
 
 // withOldVariables returns a new release with the build and the variables of an old one. Shared values, the
-// passwords of resources and the app's name in its addresses never go back.
+// passwords of resources, the app's name in its addresses and its data never go back.
 func (mk *Maker) withOldVariables(
 	v *state.View, a *api.App, old *api.Release, id api.ReleaseID, author, description string,
 ) (*api.Release, error) {
@@ -87,6 +87,15 @@ func (mk *Maker) withOldVariables(
 	renewed, err := mk.renewPasswords(v, a, old, env)
 	if err != nil {
 		return nil, err
+	}
+	kept, err := mk.keepingData(v, a, old, Draft{
+		ID: id, App: a.Name, Build: old.Build, Author: author, Description: description,
+	}, renewed)
+	if err != nil {
+		return nil, err
+	}
+	if kept != nil {
+		return kept, mk.CheckDeployable(kept)
 	}
 	renamed := !old.Created.After(a.Returned) // a rename sets Returned
 	if !renamed && maps.Equal(env, renewed) && len(v.NewerShared(a, old.ID)) == 0 {

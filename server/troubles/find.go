@@ -84,7 +84,6 @@ var ofApp = []func(*search, *api.App){
 	(*search).oversizedVolumes,
 	(*search).volumes,
 	(*search).stuckVolumes,
-	(*search).detachedData,
 	(*search).seen,
 	(*search).standbys,
 	(*search).passwords,

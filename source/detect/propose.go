@@ -480,6 +480,13 @@ func (l *detector) work(name, command, from string) {
 	}
 }
 
+// DropHook removes the command that runs before each deployment, and the decision about it.
+func (p *Proposal) DropHook() {
+	decided := p.Services[0].Release + " before each deployment"
+	p.Decisions = slices.DeleteFunc(p.Decisions, func(d Decision) bool { return d.What == decided })
+	p.Services[0].Release = ""
+}
+
 // migrate sets the command that runs before each deployment, unless the app has one, or migrates when it starts.
 func (l *detector) migrate(command, from string) {
 	switch {

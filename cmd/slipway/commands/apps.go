@@ -62,7 +62,7 @@ func (s CLI) appsCommand() *cobra.Command {
 			Long: "Remove the lock that `slipway apps lock` set, so that the app can be deleted\n" +
 				"again.",
 			Args: shell.Between(0, 1),
-			Run:  s.withApp(s.lockApp(false, false)),
+			Run:  s.withApp(s.lockApp(false)),
 		}),
 		s.pauseAppCommand(), s.resumeAppCommand(),
 		s.exportAppCommand(), s.importAppCommand(),
@@ -151,9 +151,6 @@ func (s CLI) appInfo(ctx context.Context, rack *client.Client, app api.AppName) 
 		if info.Locked {
 			locked = "true"
 		}
-		if info.DataLocked {
-			locked += ", with its data"
-		}
 		return s.PrintFields("Name", string(info.Name), "Team", string(info.Team), "Status", downText(&info),
 			"Troubles", strings.Join(info.Troubles.All(), ", "), "Locked", locked,
 			"Release", string(info.Release),
@@ -232,32 +229,24 @@ func allNodesAway(ctx context.Context, rack *client.Client) bool {
 }
 
 func (s CLI) lockCommand() *cobra.Command {
-	data := false
 	c := s.NewCommand(shell.Command{
 		Use: "lock [NAME]", Names: shell.AppNames, Short: "Protect an app from being deleted",
-		Example: "  slipway apps lock hello\n  slipway apps lock hello --data", Args: shell.Between(0, 1),
-		Long: "Protect an app from being deleted until you run `slipway apps unlock`.\n\n" +
-			"With --data, the rack also refuses unconfirmed deployments from scripts if they\n" +
-			"would detach data, remove the app's last public service, drop a cron job that\n" +
-			"nobody removed, or run a guessed hook for the first time.",
-		Run: func(ctx context.Context, args []string) error { return s.withApp(s.lockApp(true, data))(ctx, args) },
+		Example: "  slipway apps lock hello", Args: shell.Between(0, 1),
+		Long: "Protect an app from being deleted until you run `slipway apps unlock`.",
+		Run:  s.withApp(s.lockApp(true)),
 	})
-	c.Flags().BoolVar(&data, "data", false, "also refuse destructive deployments that nobody has confirmed")
+	c.Flags().Bool("data", false, "has no effect: every app refuses destructive deployments that nobody has confirmed")
+	c.Flags().Lookup("data").Hidden = true
 	return c
 }
 
-func (s CLI) lockApp(locked, data bool) func(context.Context, *client.Client, api.AppName) error {
+func (s CLI) lockApp(locked bool) func(context.Context, *client.Client, api.AppName) error {
 	what := "Unlocking "
 	if locked {
 		what = "Locking "
 	}
 	return func(ctx context.Context, rack *client.Client, app api.AppName) error {
-		err := s.Step(what+string(app), func() (string, error) {
-			if data {
-				return "", rack.LockData(ctx, app)
-			}
-			return "", rack.LockApp(ctx, app, locked)
-		})
+		err := s.Step(what+string(app), func() (string, error) { return "", rack.LockApp(ctx, app, locked) })
 		if err != nil || !s.JSON {
 			return err
 		}

@@ -147,6 +147,7 @@ func (s CLI) changeCommand(v shell.Command, change func(args []string) api.Manif
 	})
 	c := s.NewCommand(v)
 	c.Flags().BoolVarP(&p.Wait, "wait", "w", true, "wait for the deployment to finish")
+	s.addYesFlag(c)
 	return c
 }
 

@@ -17,11 +17,12 @@ import (
 // addYesFlag gives a command that deploys the flag --yes.
 func (s CLI) addYesFlag(c *cobra.Command) {
 	c.Flags().BoolVarP(&s.AcceptLosses, "yes", "y", false,
-		"deploy without confirmation, even if that detaches data, drops a cron job or runs a guessed hook")
+		"deploy without confirmation, even if the plan is destructive or a rehearsal is unsafe")
 }
 
 // withConsent makes a call that can lead to a deployment. If the rack finds the deployment destructive, a user on a
-// terminal is asked, and the call is repeated with consent to exactly what was shown.
+// terminal is asked, and the call is repeated with consent to exactly what was shown. Without a terminal, the rack's
+// refusal is the result.
 func (s CLI) withConsent(ctx context.Context, call func(context.Context) error) error {
 	if s.AcceptLosses {
 		return call(client.WithConsent(ctx, api.ConsentAll))
@@ -103,14 +104,8 @@ func (s CLI) printDeploymentPlan(plan *api.DeploymentPlan) error {
 	return err
 }
 
-// warnOfLosses reports what a deployment takes away without anybody's consent, and a backup that has failed.
-func (s CLI) warnOfLosses(d *api.Deployment) {
-	if d.Plan.Destructive() && !d.Plan.Confirmed {
-		fmt.Fprintf(s.Err, "WARNING: this deployment %s\n", shell.OneLine(d.Plan.Losses()))
-		if d.Previous != "" && len(d.Plan.UntriedHooks()) == 0 { // a rollback does not undo a hook
-			fmt.Fprintf(s.Err, "No data is deleted. To undo it, run: %s\n", api.RollbackCommand(d.App, d.Previous))
-		}
-	}
+// warnOfDetachBackup reports that the backup of the data which a deployment detaches has failed.
+func (s CLI) warnOfDetachBackup(d *api.Deployment) {
 	if warning := d.DetachBackup.Warning(); warning != "" {
 		fmt.Fprintf(s.Err, "WARNING: %s\n", shell.OneLine(warning))
 	}

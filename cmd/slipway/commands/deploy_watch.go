@@ -75,7 +75,7 @@ func (s CLI) reportDeployment(
 	if last.Deployment.Status != api.DeploySucceeded {
 		return s.deploymentFailed(ctx, rack, last)
 	}
-	defer s.warnOfLosses(&last.Deployment)
+	defer s.warnOfDetachBackup(&last.Deployment)
 	defer s.sayUncertified(last)
 	refused := s.reportUnmet(ctx, rack, last)
 	switch {
@@ -108,6 +108,9 @@ func (s CLI) deploymentFailed(ctx context.Context, rack *client.Client, u api.De
 		name, previous = "the deployment of "+version(u.Release.Number), s.nameRelease(ctx, rack, d.App, d.Previous)
 	}
 	err := &shell.ExitError{Code: shell.ExitRolledBack, Err: deploymentError(d, name, previous)}
+	if len(d.Rehearsal.Broken()) > 0 && d.Rehearsal.Status == api.RehearsalFailed { // it only lacks consent
+		err.Code = shell.ExitConflict
+	}
 	if s.JSON {
 		if err := s.printWithError(ctx, u.Deployment, err); err != nil {
 			return err

@@ -111,6 +111,7 @@ func (s CLI) envSetCommand(release *string) *cobra.Command {
 		}),
 	})
 	f.add(c)
+	s.addYesFlag(c)
 	c.Flags().StringVar(release, "parent-release", "", "Convox's name for --release")
 	c.Flags().Lookup("parent-release").Hidden = true
 	c.Flags().BoolVar(&f.replace, "replace", false, "remove all other variables")
@@ -131,6 +132,7 @@ func (s CLI) envUnsetCommand(release *string) *cobra.Command {
 		}),
 	})
 	f.add(c)
+	s.addYesFlag(c)
 	return c
 }
 

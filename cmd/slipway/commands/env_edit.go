@@ -40,6 +40,7 @@ func (s CLI) envEditCommand(release *string) *cobra.Command {
 		Run: s.OnApp(func(ctx context.Context, c shell.Call) error { return s.editEnv(ctx, c, editor, f) }),
 	})
 	f.add(c)
+	s.addYesFlag(c)
 	return c
 }
 

@@ -27,7 +27,7 @@ const (
 	rehearseHelp  = "With --rehearse, the before-promote hook (typically your migrations) first runs\n" +
 		"against a copy of the databases. You see how long it took, its longest lock,\n" +
 		"and whether the old release stayed healthy. If the hook fails on the copy,\n" +
-		"nothing is deployed."
+		"nothing is deployed. If the old release fails, the deployment needs --yes."
 )
 
 func (s CLI) promoteCommand() *cobra.Command {
@@ -155,7 +155,6 @@ func (s CLI) afterPromotion(
 		}
 		return s.reportDeployment(ctx, rack, last, p.id)
 	}
-	s.warnOfLosses(&d)
 	if p.id {
 		return s.Println(string(d.Release))
 	}

@@ -258,6 +258,7 @@ func (s CLI) linkSharedCommand() *cobra.Command {
 		}),
 	})
 	f.add(c)
+	s.addYesFlag(c)
 	c.Flags().StringVar(&as, "as", "", "name the variable NAME_URL instead")
 	return c
 }
@@ -280,6 +281,7 @@ func (s CLI) unlinkSharedCommand() *cobra.Command {
 		}),
 	})
 	f.add(c)
+	s.addYesFlag(c)
 	return c
 }
 

@@ -42,6 +42,7 @@ func (s CLI) createFromCommand() *cobra.Command {
 		}),
 	})
 	f.add(c)
+	s.addYesFlag(c)
 	c.Flags().StringVar(&p.build, "build-from", "", "use this release's build")
 	c.Flags().StringVar(&p.env, "env-from", "", "use this release's environment variables")
 	c.Flags().BoolVar(&p.activeBuild, "use-active-release-build", false, "use the active release's build")

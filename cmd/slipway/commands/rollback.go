@@ -22,7 +22,8 @@ func (s CLI) rollbackCommand() *cobra.Command {
 		Long: "Roll the app back to the release that was live before the current one, or to\n" +
 			"RELEASE. The command creates a new release with the earlier release's build and\n" +
 			"environment variables, and deploys it. The releases in between are kept, and\n" +
-			"the data in your databases is not rolled back.\n\n" +
+			"your data is not rolled back: the app keeps the databases and volumes that it\n" +
+			"has now, even if the earlier release did not have them.\n\n" +
 			"The command lists the variables that change. Later deployments keep the\n" +
 			"restored values. To roll back the code but keep your current variables, for\n" +
 			"example because you have since rotated an API key, pass --code-only.",

@@ -137,6 +137,7 @@ func (s *session) buildAndPromote(ctx context.Context, b *build, noCache bool) e
 	out := s.screen.writer("build")
 	out.ended = func() bool { return ctx.Err() != nil } // deploy would say that the deployment goes on
 	own.Out, own.Err, own.JSON = out, out, false
+	own.AcceptLosses = s.flags.yes
 	d := commands.New(&own)
 	args := s.present.args
 	if len(b.plan.own) > 0 {

@@ -58,7 +58,7 @@ func (s CLI) startCommand() *cobra.Command {
 	c.Flags().BoolVar(&f.noBuild, "no-build", false, "run the active release instead of building one")
 	c.Flags().BoolVar(&f.noCache, "no-cache", false, "do not use cached build steps for the first build")
 	c.Flags().BoolVar(&f.noSync, "no-sync", false, "do not copy changed files into the containers")
-	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "replace a running app's code without confirmation")
+	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "replace a running app's code, and accept a destructive plan")
 	c.Flags().StringArrayVar(&f.remotes, "remote", nil,
 		"use another app's resource instead, as RESOURCE=APP/RESOURCE or RESOURCE=RACK/APP/RESOURCE")
 	c.Flags().IntVarP(&f.shift, "shift", "s", 0, "add this offset to the local port numbers")

@@ -147,7 +147,22 @@ func (r *rehearsal) rehearse(ctx context.Context) error {
 		r.result.Old = append(r.result.Old, api.OldService{Service: m.spec.Name, Health: after.health, Reason: after.reason})
 	}
 	r.result.Old = append(r.result.Old, p.unchecked...)
-	return nil
+	return r.checkConsent(r.Store.View())
+}
+
+// checkConsent stops a deployment whose migration breaks the active release, unless somebody has accepted that.
+func (r *rehearsal) checkConsent(v *state.View) error {
+	broken, d := r.result.Broken(), r.deployment
+	if len(broken) == 0 {
+		return nil
+	}
+	// Until an upgrade is finished, a plan cannot store what its consent covers.
+	if p := d.Plan; p != nil && p.Confirmed && (p.AcceptsAll || len(p.Breaks) > 0 || v.Format() < state.FormatV07) {
+		return nil
+	}
+	return failure{&api.Failure{Reason: fmt.Sprintf("in the rehearsal, the running release of %s failed on the new "+
+		"schema; make the migration compatible with it, or accept the outage with `slipway promote %s --yes -a %s`",
+		broken[0], d.Release, d.App)}}
 }
 
 func (r *rehearsal) plan() (plan, error) {

@@ -154,9 +154,9 @@ func TestWhatARehearsalSays(t *testing.T) {
 		want                []string
 	}{
 		"all is well":  {running, exited, running, []string{"passed, before-promote ran for 3s", "rollback: safe", "unknown: no psql"}},
-		"an error":     {running, exited, answers(500), []string{"passed", "unhealthy: it answers badly", "NOT SAFE"}},
-		"never ready":  {running, exited, answers(503), []string{"passed", "NOT SAFE"}},
-		"a crash":      {running, exited, crashed, []string{"passed", "it ended: exited with code 1", "NOT SAFE"}},
+		"an error":     {running, exited, answers(500), []string{"failed", "unhealthy: it answers badly", "promote R2 --yes"}},
+		"never ready":  {running, exited, answers(503), []string{"Rehearsal: failed", "NOT SAFE", "the real data is unchanged"}},
+		"a crash":      {running, exited, crashed, []string{"failed", "it ended: exited with code 1", "NOT SAFE"}},
 		"a lost node":  {running, exited, lost, []string{"passed", "rollback: unknown"}},
 		"sick before":  {answers(500), exited, running, []string{"before the hook either", "rollback: unknown"}},
 		"a bad hook":   {running, crashed, running, []string{"Rehearsal: failed", "failed in the rehearsal: exited with code 1"}},
@@ -177,6 +177,37 @@ func TestWhatARehearsalSays(t *testing.T) {
 					return c.before
 				}
 				s.expect(s.lead(time.Hour), 0, c.want...)
+			})
+		})
+	}
+}
+
+func TestAnUnsafeRehearsalPassesOnlyWithConsentToIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		plan api.DeploymentPlan
+		want string
+	}{
+		"to other losses": {api.DeploymentPlan{Confirmed: true}, "Rehearsal: failed"},
+		"to anything":     {api.DeploymentPlan{Confirmed: true, AcceptsAll: true}, "Rehearsal: passed"},
+		"to this finding": {api.DeploymentPlan{Confirmed: true, Breaks: []api.ServiceName{"web"}}, "Rehearsal: passed"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			virtual.Test(t, func(t *testing.T) {
+				s := newStage(t, 8*api.GiB)
+				d, _ := s.View().Deployment("D2")
+				planned := *d
+				planned.Plan = &c.plan
+				s.Must(state.UpdateDeployment{Deployment: planned})
+				s.plays = func(role api.RehearsalRole, migrated bool) api.ProcessStatus {
+					switch {
+					case role == api.RehearsesHook:
+						return exited
+					case role == api.RehearsesOld && migrated:
+						return api.ProcessStatus{State: api.StateExited, ExitCode: 1}
+					}
+					return running
+				}
+				s.expect(s.lead(time.Hour), 0, c.want, "NOT SAFE")
 			})
 		})
 	}

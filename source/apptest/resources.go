@@ -1,4 +1,4 @@
-package commands
+package apptest
 
 import (
 	"bytes"
@@ -15,25 +15,23 @@ import (
 
 	"slipway/api"
 	"slipway/api/client"
-	"slipway/cmd/slipway/shell"
 	"slipway/internal/engines"
 	"slipway/manifest"
 	"slipway/manifest/copies"
 )
 
 // testResources are databases only for the tests of a release. They have a different name and different data than
-// those of the app. They end soon after the last client detaches, even if this command is killed.
+// those of the app. They end soon after the last client detaches, even if the caller is killed.
 type testResources struct {
-	*shell.Shell
-	rack     *client.Client
-	app      api.AppName
-	release  string
-	flags    testFlags
+	*Tests
 	attached sync.WaitGroup
 }
 
 // testResourceMax is the maximum lifetime of a test resource.
 const testResourceMax = 24 * time.Hour
+
+// stopTimeout limits the call that stops a test resource.
+const stopTimeout = 5 * time.Second
 
 // prepare starts the resources, and returns the variables that the tests get instead of the app's. m is the manifest
 // that text gives with the options o.
@@ -57,7 +55,7 @@ func (t *testResources) prepare(
 	}
 	maps.Copy(env, mail.Redirect(text, o.Env))
 	maps.Copy(env, copies.WithholdKeys(o.Env))
-	maps.Copy(env, t.flags.env)
+	maps.Copy(env, t.Env)
 	return env, nil
 }
 
@@ -68,10 +66,10 @@ func (t *testResources) start(ctx context.Context, m *manifest.Manifest) (map[st
 	for i := range m.Resources {
 		r := &m.Resources[i]
 		switch {
-		case t.flags.env[r.Variable()] != "":
-		case t.flags.live && (r.Type != api.TypeMailbox || !r.Given):
+		case t.Env[r.Variable()] != "":
+		case t.Mode == api.TestLive && (r.Type != api.TypeMailbox || !r.Given):
 		case r.Type != api.TypeMailbox && !usedByTests(m, r):
-		case r.Service == nil && r.Drain == nil && (r.Given || r.Managed != "") && !t.flags.shareData:
+		case r.Service == nil && r.Drain == nil && (r.Given || r.Managed != "") && t.Mode != api.TestShared:
 			return nil, api.Errorf(api.CodeConflict, "the tests would write to the app's resource %s, which the rack cannot "+
 				"create for them; give them another one with --env %s=URL, or let them use it with --share-data",
 				r.Name, r.Variable())
@@ -122,9 +120,10 @@ func (t *testResources) startOne(ctx context.Context, r *manifest.Resource) (str
 		env[manifest.BucketNameVariable] = api.PlainBucketName
 	}
 	var p api.ProcessInfo
-	err := t.Step("Starting "+string(r.Name)+" for the tests", func() (_ string, err error) {
-		p, err = t.rack.Run(ctx, t.app, client.Run{
-			Service: r.Service.Spec.Name, Release: t.release, Command: r.Service.Command, Env: env, Timeout: testResourceMax,
+	err := t.Terminal.Step("Starting "+string(r.Name)+" for the tests", func() (_ string, err error) {
+		p, err = t.Rack.Run(ctx, t.App, client.Run{
+			Service: r.Service.Spec.Name, Release: t.Release, Command: r.Service.Command, Env: env,
+			Timeout: testResourceMax,
 		})
 		if err != nil {
 			return "", err
@@ -144,22 +143,21 @@ func (t *testResources) startOne(ctx context.Context, r *manifest.Resource) (str
 // stayAttached stays attached to a process until ctx ends, and then stops it.
 func (t *testResources) stayAttached(ctx context.Context, id api.ProcessID) {
 	// the tests notice if it ends early
-	_, _ = t.rack.Attach(ctx, t.app, id, client.Streams{Out: io.Discard, Err: io.Discard})
+	_, _ = t.Rack.Attach(ctx, t.App, id, client.Streams{Out: io.Discard, Err: io.Discard})
 	leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 	defer cancel()
-	if err := t.rack.StopProcess(leaving, t.app, id); err != nil {
-		fmt.Fprintf(t.Err, "process %s still runs, and will end within a minute: %s\n", id, shell.OneLine(err.Error()))
+	if err := t.Rack.StopProcess(leaving, t.App, id); err != nil {
+		fmt.Fprintf(t.Err, "process %s still runs, and will end within a minute: %q\n", id, err)
 	}
 }
 
 // awaitRunning waits until a process is running.
 func (t *testResources) awaitRunning(ctx context.Context, p api.ProcessInfo) (api.ProcessInfo, error) {
-	if err := New(t.Shell).awaitNode(ctx, t.rack, t.app, p); err != nil {
+	if err := t.Terminal.AwaitNode(ctx, p); err != nil {
 		return p, err
 	}
-	work := oneOffWork(p.ID)
-	err := t.Await(ctx, work, nodeEvery, func() (bool, error) {
-		now, err := t.rack.Process(ctx, t.app, p.ID)
+	err := t.Terminal.AwaitProcess(ctx, p.ID, func() (bool, error) {
+		now, err := t.Rack.Process(ctx, t.App, p.ID)
 		if err != nil {
 			return false, err
 		}
@@ -180,7 +178,7 @@ func (t *testResources) awaitReady(ctx context.Context, id api.ProcessID, kind s
 	}
 	script := e.Tools().Ready
 	var said bytes.Buffer
-	code, err := t.rack.Exec(ctx, t.app, client.Exec{Process: id, Command: []string{"sh", "-c", script}},
+	code, err := t.Rack.Exec(ctx, t.App, client.Exec{Process: id, Command: []string{"sh", "-c", script}},
 		client.Streams{Out: io.Discard, Err: &said})
 	if err == nil && code != 0 {
 		err = api.Errorf(api.CodeUnavailable, "it accepts no connections: %s", strings.TrimSpace(said.String()))
