@@ -50,6 +50,7 @@ const (
 const (
 	PlanCreate   PlanAction = "create"   // it starts empty
 	PlanDetach   PlanAction = "detach"   // it is kept, but no service uses it any more
+	PlanUnmount  PlanAction = "unmount"  // a service stops writing to it, and others keep it
 	PlanReattach PlanAction = "reattach" // detached data is used again
 	PlanCarry    PlanAction = "carry"    // it is carried over to a new name
 )
@@ -119,20 +120,19 @@ func (d PlannedData) SameData(other PlannedData) bool {
 }
 
 // Detached returns the data that goes out of use. p may be nil.
-func (p *DeploymentPlan) Detached() []PlannedData {
+func (p *DeploymentPlan) Detached() []PlannedData { return p.dataWith(PlanDetach) }
+
+func (p *DeploymentPlan) dataWith(action PlanAction) []PlannedData {
 	if p == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(p.Data), func(d PlannedData) bool { return d.Action != PlanDetach })
+	return slices.DeleteFunc(slices.Clone(p.Data), func(d PlannedData) bool { return d.Action != action })
 }
 
-// Destructive reports whether the plan needs consent: it detaches data, removes the last public service, drops a cron
-// job or another change that nobody has removed, runs a guessed hook on a live app for the first time, or runs a
-// migration that a rehearsal has found unsafe. p may be nil.
-func (p *DeploymentPlan) Destructive() bool {
-	return p != nil &&
-		len(p.Offline)+len(p.Detached())+len(p.LostTimers())+len(p.Dropped)+len(p.UntriedHooks())+len(p.Breaks) > 0
-}
+// Destructive reports whether the plan needs consent: it detaches or unmounts data, removes the last public service,
+// drops a cron job or another change that nobody has removed, runs a guessed hook on a live app for the first time, or
+// runs a migration that a rehearsal has found unsafe. p may be nil.
+func (p *DeploymentPlan) Destructive() bool { return p.Losses() != "" }
 
 // Losses describes why a plan is destructive, in words that follow "this deployment"; "" if it is not.
 func (p *DeploymentPlan) Losses() string {
@@ -145,6 +145,9 @@ func (p *DeploymentPlan) Losses() string {
 	}
 	if len(data) > 0 {
 		parts = append(parts, "leaves behind the data of "+strings.Join(data, ", "))
+	}
+	for _, d := range p.dataWith(PlanUnmount) {
+		parts = append(parts, "unmounts "+d.Name)
 	}
 	if len(p.Offline) > 0 {
 		parts = append(parts, "removes the app's last public service ("+joinServices(p.Offline)+")")
@@ -197,6 +200,9 @@ func (p *DeploymentPlan) Consent() Consent {
 	var losses []string
 	for _, d := range p.Detached() {
 		losses = append(losses, fmt.Sprintf("%q %q %q", d.Home, d.Directory, d.Managed))
+	}
+	for _, d := range p.dataWith(PlanUnmount) {
+		losses = append(losses, fmt.Sprintf("unmount %q", d.Name))
 	}
 	for _, name := range p.Offline {
 		losses = append(losses, string(name))
@@ -319,6 +325,8 @@ func (d PlannedData) detail() string {
 		return "starts empty"
 	case PlanDetach:
 		return strings.TrimSuffix("its data is kept, but no longer used; "+d.Advice, "; ")
+	case PlanUnmount:
+		return "other services keep it"
 	case PlanReattach:
 		return "uses the data that it had before"
 	case PlanCarry:

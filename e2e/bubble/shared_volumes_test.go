@@ -226,7 +226,7 @@ func TestARestoreLeavesAServiceThatDroppedTheVolume(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		const data = ` volumes: ["data:/data"]`
 		succeeded(r, r.deploy("shop", services("data: {}", "web:"+data, "worker:"+data)))
-		succeeded(r, r.deploy("shop", services("data: {}", "web:", "worker:"+data)))
+		succeeded(r, r.deployAnyway("shop", services("data: {}", "web:", "worker:"+data)))
 		v := r.volume()
 		r.put(v, "data/a", "first")
 		b := r.backUpVolume(v)

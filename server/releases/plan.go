@@ -243,6 +243,28 @@ func planData(records []*api.VolumeRecord, running []*api.Release, next *api.Rel
 			}
 		}
 	}
+	return append(all, unmounted(filledPlaces(records), running[0], next)...)
+}
+
+// unmounted returns the shared volumes that a service writes to now and no longer mounts, while others still do. Files
+// that it goes on writing at that path would be lost.
+func unmounted(filled map[placeOfData]bool, before, next *api.Release) (all []api.PlannedData) {
+	inUse := volumeUses(next.Services)
+	for i := range before.Services {
+		old := &before.Services[i]
+		at := slices.IndexFunc(next.Services, func(s api.ServiceSpec) bool {
+			return s.Name == old.Name || s.DataName() == old.DataName()
+		})
+		for _, use := range volumeUses(before.Services[i : i+1]) {
+			if at >= 0 && !use.volume.ReadOnly && filled[use.place] && slices.ContainsFunc(inUse, use.samePlace) &&
+				!slices.ContainsFunc(volumeUses(next.Services[at:at+1]), use.samePlace) {
+				all = append(all, api.PlannedData{
+					Name: use.name() + " from service " + string(old.Name), Action: api.PlanUnmount,
+					Home: use.place.home, Directory: use.place.directory,
+				})
+			}
+		}
+	}
 	return all
 }
 

@@ -109,6 +109,25 @@ func TestNoAnswerIsNotConsent(t *testing.T) {
 	}
 }
 
+func TestUnmountingASharedVolumeNeedsConsent(t *testing.T) {
+	sharing := func(name api.ServiceName, readOnly bool) api.ServiceSpec {
+		spec := site(name, "data")
+		spec.VolumeHome, spec.Volumes[0].Shared, spec.Volumes[0].ReadOnly = "web", true, readOnly
+		return spec
+	}
+	web, worker, viewer := sharing("web", false), sharing("worker", false), sharing("viewer", true)
+	p := newPlannedApp(t, api.App{})
+	p.deploy(p.build("a", web, worker, viewer))
+	for want, services := range map[string][]api.ServiceSpec{
+		"unmounts volume data from service worker": {web, site("worker"), viewer},
+		"": {web, site("viewer")}, // a service that is gone writes nothing
+	} {
+		if got := Plan(p.View(), p.build("a", services...)).Losses(); got != want {
+			t.Errorf("the losses are %q, want %q", got, want)
+		}
+	}
+}
+
 func TestRollbackNeedsConsentOnlyIfItCouldHaveKeptData(t *testing.T) {
 	for name, c := range map[string]struct {
 		then, now []api.ServiceSpec
