@@ -110,3 +110,23 @@ func TestConvoxRollsBackWithTheDataAndCannotConfirmALoss(t *testing.T) {
 		r.types("slipway pipeline proposals approve -a shop "+string(all[0].ID), "is live")
 	})
 }
+
+func TestARollbackKeepsTheDataOfAComposeApp(t *testing.T) {
+	const web = "services:\n  web:\n    build: .\n    ports: ['80:3000']\n"
+	const later = web + "    environment: {DATABASE_URL: 'postgres://app:secret@database/app'}\n" +
+		"    volumes: ['./uploads:/uploads', 'files:/files']\n" +
+		"  database:\n    image: postgres:17\n    environment: {POSTGRES_USER: app, POSTGRES_PASSWORD: secret}\n" +
+		"volumes: {files: {}}\n"
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		r.deploySource("shop", sourceFiles{"Dockerfile": plainDockerfile, "compose.yaml": web})
+		files := sourceFiles{"Dockerfile": plainDockerfile, "compose.yaml": later}
+		r.deploySource("shop", files)
+		want := r.dataInUse()
+		for _, line := range []string{"rollback", "deploy " + files.dir(r)} {
+			r.types("slipway " + line + " -a shop")
+			if got := r.dataInUse(); got != want || len(r.lastDeployment().Plan.Data) > 0 {
+				t.Fatalf("after %s, the app uses\n%s\nwant\n%s\n%+v", line, got, want, r.lastDeployment().Plan.Data)
+			}
+		}
+	})
+}

@@ -93,6 +93,14 @@ func (d *document) copyResource(from *document, name string) {
 	remove(resource, "renamedFrom")
 	remove(find(resource, "options"), "pooler")
 	set(d.table(d.root, "resources"), name, resource)
+	d.remember(from, "databases", name)
+}
+
+// remember copies a decision from the conversion of a Compose file, so that the next conversion finds the same data.
+func (d *document) remember(from *document, kind, key string) {
+	if value := from.at("x-compose", kind, key); value != nil && d.at("x-compose") != nil {
+		set(d.tableAt([]string{"x-compose", kind}), key, expanded(value))
+	}
 }
 
 // mountVolume gives a service a volume in the place of whatever it has at the volume's path.
@@ -112,6 +120,12 @@ func (d *document) mountVolume(now *document, service *yaml.Node, volume api.Vol
 		entry += ":ro"
 	}
 	d.add(service, "volumes", entry)
+	for _, source := range names(now.at("x-compose", "volumes")) {
+		if (mount{entry: now.valueAt("x-compose", "volumes", source)}).volume() == name {
+			d.remember(now, "volumes", source)
+			d.remember(now, "synced", source)
+		}
+	}
 	switch {
 	case !volume.Shared:
 	case now.valueAt("resources", name, "type") == "efs":
