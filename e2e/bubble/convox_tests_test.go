@@ -55,8 +55,8 @@ func TestConvoxTestGetsEmptyDatabases(t *testing.T) {
 		c.executes("print DB_URL", ofTheTest)
 		c.executes("print DB_HOST", regexp.QuoteMeta(r.variable("shop", "DB_HOST")))
 
-		succeeded(r, r.set("shop", map[string]string{"DB_URL": "postgres://db.example/real"}))
+		succeeded(r, r.set("shop", map[string]string{"LEGACY_URL": "postgres://db.example/real"}))
 		announce(r.lastDeployment().Release)
-		c.executes("print DB_URL", "ERROR: the tests would write to the app's resource db.*slipway builds test")
+		c.executes("print DB_URL", "ERROR: the tests were stopped.*LEGACY_URL.*slipway builds test")
 	})
 }
