@@ -69,6 +69,7 @@ func (rn *Runner) findRebuild(
 			"and the rack no longer has their source to build them again; deploy the source: slipway deploy -a %s",
 			a.Name, strings.Join(changed, ", "), from)
 	}
+	b = releases.WithKeptData(v, a, b)
 	return &rebuild{changed: changed, source: source, recipe: recipe, old: b, release: r}, nil
 }
 

@@ -201,7 +201,7 @@ func (c comparison) earlierService(now *api.ServiceSpec) *api.ServiceSpec {
 // serviceData returns what a service lacks in the earlier release. resources are those that the release gets.
 func (c comparison) serviceData(then, now *api.ServiceSpec, resources []api.ResourceName) edit.ServiceData {
 	data := edit.ServiceData{Name: then.Name, Now: now.Name, Links: linksTo(now, resources)}
-	for _, volume := range now.Volumes {
+	for _, volume := range c.view.AsUsed(c.active.App, now).Volumes {
 		if mount, lacks := c.missingMount(then, now, volume); lacks {
 			data.Volumes = append(data.Volumes, mount)
 		}
