@@ -121,3 +121,39 @@ func TestPostgresDumpsAsPeopleSaveThem(t *testing.T) {
 		s.fails(s.tools.CheckImport, dump, format, "nothing was read")
 	}
 }
+
+// TestADumpThatNamesItsDatabaseLoadsIntoTheApps, whichever program has written it.
+func TestADumpThatNamesItsDatabaseLoadsIntoTheApps(t *testing.T) {
+	need.Time(t)
+	t.Parallel()
+	const contents = "CREATE TABLE orders (id int);\nINSERT INTO orders VALUES (1);\n"
+	for kind, c := range map[string]struct{ written, dump, clear, databases string }{
+		"mariadb": {
+			"DROP SCHEMA IF EXISTS shop;\ncreate schema\nshop;\nuse shop\n" + contents +
+				"CREATE VIEW v AS SELECT shop.orders.id FROM shop.orders;\n",
+			`MYSQL_PWD=$MARIADB_ROOT_PASSWORD mariadb-dump -u root --skip-comments --add-drop-database --databases shop`,
+			"DROP DATABASE shop", "SELECT count(*) FROM information_schema.schemata WHERE schema_name = 'shop'",
+		},
+		"postgres": {
+			"DROP DATABASE IF EXISTS shop;\nCREATE DATABASE shop;\nALTER DATABASE shop SET work_mem TO '7MB';\n\\c shop;\n" +
+				contents + "CREATE VIEW v AS SELECT id FROM orders;\n",
+			`pg_dump -U "$POSTGRES_USER" --create --clean shop`,
+			"DROP DATABASE shop", "SELECT count(*) FROM pg_database WHERE datname = 'shop'",
+		},
+	} {
+		s := start(t, kind)
+		s.must(s.tools.Console, c.written)
+		dumped := s.must(c.dump, "")
+		s.must(s.tools.Console, c.clear+";")
+		for _, dump := range []string{c.written, dumped} {
+			for _, script := range []string{s.tools.ReplacingImport(), s.tools.AddingImport("undo")} {
+				s.must(script, dump)
+				s.answers("SELECT id FROM v; "+c.databases+"; DROP VIEW v; DROP TABLE orders", "1\n0")
+			}
+		}
+		if kind == "postgres" {
+			s.answers("SHOW work_mem", "7MB")
+			s.fails(s.tools.CheckImport, c.written+"\\connect postgres\n", "one database at a time")
+		}
+	}
+}

@@ -32,5 +32,10 @@ func Join(own embed.FS, names ...string) string {
 // Then returns a script that runs next if first has succeeded, and otherwise ends with the exit code of first.
 func Then(first, next string) string { return "(\n" + first + "\n) || exit\n" + next }
 
+// Variable returns the assignment of any text to a shell variable.
+func Variable(name, text string) string {
+	return name + "='" + strings.ReplaceAll(text, "'", `'\''`) + "'\n"
+}
+
 // Function returns the definition of a shell function that runs a script.
 func Function(name, script string) string { return name + "() {\n" + script + "\n}\n" }

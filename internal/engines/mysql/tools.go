@@ -17,7 +17,9 @@ func (f flavour) tools() engine.Tools {
 	login := script(string(f)+"_variables.sh", "mysql_login.sh")
 	count := login + script("mysql_count.sh")
 	ready := login + script("await.sh", "mysql_ready.sh")
-	load := login + script("common.sh", "receive.sh", "mysql.sh", "mysql_floats.sh", "mysql_load.sh")
+	programs := engine.Variable("survey", script("mysql_survey.awk")) +
+		engine.Variable("redirect", script("mysql_redirect.awk"))
+	load := login + programs + script("common.sh", "receive.sh", "mysql.sh", "mysql_floats.sh", "mysql_load.sh")
 	rehearse := ready + script("mysql_no_events.sh") + "disposable=yes\n" + load + "replace"
 	head := login + script("common.sh", "mysql.sh")
 	dump := head + script("mysql_floats.sh")

@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"embed"
-	"strings"
 
 	"slipway/internal/engines/engine"
 )
@@ -16,7 +15,7 @@ func tools() engine.Tools {
 	const alternate = "alternate=" + Alternate + "\n"
 	login := script("postgres_login.sh")
 	ready := login + script("await.sh", "postgres_ready.sh")
-	adapt := "adapt='" + strings.ReplaceAll(script("postgres_adapt.awk"), "'", `'\''`) + "'\n"
+	adapt := engine.Variable("adapt", script("postgres_adapt.awk"))
 	load := login + alternate + adapt + script("common.sh", "receive.sh", "postgres.sh", "postgres_load.sh")
 	rehearse := ready + load + "replace"
 	enter := login + script("postgres_enter.sh")

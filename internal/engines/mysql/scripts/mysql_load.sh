@@ -40,22 +40,30 @@ adapt() {
 		to="DEFINER=$me"
 	fi
 	printf 's/%s`[^`]*`\\(@`[^`]*`\\)*/\\1%s/\n' "$(printf %s "$definer" | sed 's,/,\\/,')" "$to"
-	test -z "$source" || printf '%s\n' '/^USE [^ ]*;[[:space:]]*$/s/.*//' '/^CREATE DATABASE .*;[[:space:]]*$/s/.*//' \
-		'/^\(\/\*![0-9]* \)\{0,1\}DROP DATABASE .*;[[:space:]]*$/s/.*//'
-	printf 's/^ALTER DATABASE `%s` /ALTER DATABASE /\n' "$(pattern "${source:-$db}")"
+	printf 's/^ALTER DATABASE `%s` /ALTER DATABASE /\n' "$(pattern "$db")"
 }
 
-# examine sets $source if the dump is of one database and names it, and $used to all that it names.
+# Most dumps have none of these words where a statement can begin, and grep is much faster than the survey.
+may_name_database() {
+	grep -aqiE -e '(^|[;/$|]|![0-9]*)[[:space:]]*((use|connect)([^a-z]|$)|\\[ur])' \
+		-e '(^|/|create|replace)[[:space:]]*(database|schema)' "$f"
+}
+
+# examine sets $found if the dump is of one database and names it; see mysql_survey.awk. Some versions of awk cannot
+# pass on the byte 0, which a dump with raw binary values has.
 examine() {
-	used=$(sed -n 's/^USE `\{0,1\}\([^`; ]*\)`\{0,1\};[[:space:]]*$/\1/p' "$f") || fail 'the dump cannot be read'
-	used=$(printf '%s\n' "$used" | sort -u) source=
-	! printf '%s\n' "$used" | grep -qx mysql ||
-		refuse 'the dump would replace the accounts of this server; dump it without the database mysql; nothing was imported'
-	case $used in *'
-'*) ;; *) ! begins '^-- .* dump' || source=$used ;; esac
+	found=
+	! may_name_database || found=$(tr '\0' ' ' <"$f" | APP=$db EDITS=$work/edits awk "$survey") || exit
+	test -z "$found" || test "$(printf 'a\0b\n' | awk '{ print substr($0, 1) }' | tr '\0' -)" = a-b ||
+		test "$(tr -cd '\0' <"$f" | wc -c)" -eq 0 ||
+		refuse 'the dump names its database and has raw binary values; dump it with --hex-blob; nothing was imported'
 	adapt >"$work/adapt" || fail 'the accounts cannot be listed; nothing was changed'
 }
-adapted() { sed -f "$work/adapt" "$f"; }
+adapted() {
+	test -n "$found" || { sed -f "$work/adapt" "$f"; return; }
+	{ APP=$(quoted "$db") EDITS=$work/edits FOUND=$found awk "$redirect" "$f" || echo >"$work/failed"; } |
+		sed -f "$work/adapt" && test ! -e "$work/failed"
+}
 
 # renamed PART writes a part of a backup with the names that the app's database and its user have here.
 renamed() {

@@ -6,6 +6,9 @@
 # schemas may exist. What a dump made with --clean drops may be missing.
 # With as_app, it runs as the role that this statement sets, and creates only extensions and those roles as the superuser.
 # The names of the extensions that it creates are written to the file extensions.
+# With source, it is of that one database, which it connects to. It stays in the current one instead, which gets the
+# settings of that database. With connections, the databases that it connects to are only written to that file, and so is
+# "-" if it writes before it connects.
 
 # take moves n bytes from the rest of the line to the output.
 function take(n) { out = out substr(rest, 1, n); rest = substr(rest, n + 1) }
@@ -21,14 +24,47 @@ function note_extension(    name) {
 	if (match(name, /^[a-z0-9_-]+/)) print substr(name, 1, RLENGTH) >extensions
 }
 
+# names_source returns the length of the start of a statement about the database source, with its name; otherwise 0.
+function names_source(    head, n) {
+	head = tolower(substr(rest, 1, 400))
+	if (!match(head, /^(create|drop|alter|alter role [^ ]+ in|(comment|grant|revoke)[a-z, \t]* on)[ \t]+database[ \t]+(if[ \t]+exists[ \t]+)?/)) return 0
+	n = RLENGTH; head = substr(head, n + 1)
+	if (!match(head, /^("[^"]*"|[^ \t\r;]+)/)) return 0
+	n += RLENGTH; head = substr(head, 1, RLENGTH); gsub(/"/, "", head)
+	return head == source ? n : 0
+}
+
+function redirect(n) {
+	if (toupper(substr(rest, 1, n + 20)) !~ /^ALTER[ \t]+DATABASE.*[ \t](RE)?SET[ \t]/) return wrap("IF false THEN", "END IF;")
+	wrap("", "")
+	out = out "ALTER DATABASE $slipway_sql$ || quote_ident(current_database()) || $slipway_sql$"
+	rest = substr(rest, n + 1)
+}
+
+# connect takes the command that connects to a database. pg_dump writes an unusual name as a connection string.
+function connect(    name) {
+	name = tolower(rest); rest = ""; connected = 1
+	sub(/^[^ \t]*[ \t]*(-reuse-previous=on[ \t]+)?/, "", name)
+	if (match(name, /^("[^"]*"|[^ \t\r;]+)/)) name = substr(name, 1, RLENGTH)
+	gsub(/["']|dbname=/, "", name)
+	if (connections != "") print (name ~ /^$|[=:]/ ? "-" : name) >connections
+	else if (source == "") {
+		print "line " NR " connects to another database; dump and import one database at a time" >"/dev/stderr"
+		exit 1
+	}
+}
+
 function begin_statement(    head) {
 	open = 1; words = ""
 	head = toupper(substr(rest, 1, 80))
 	kind = head ~ /^COPY[ \t]/ ? "copy" : head ~ /^CREATE/ ? "create" : ""
 	if (head ~ /^SET STANDARD_CONFORMING_STRINGS/) escapes = head ~ /OFF/
 	if (head ~ /^CREATE[ \t]+EXTENSION[ \t]/) note_extension()
+	if (connections != "" && !connected && head ~ /^(CREATE[ \t]+TABLE|INSERT|COPY)[ \t]/) print "-" >connections
 	if (atomic) {
 		atomic = head !~ /^END[ \t\r]*(;|$)/
+	} else if (source != "" && names_source()) {
+		redirect(names_source())
 	} else if (nested && match(head, /^(BEGIN|COMMIT|END|ROLLBACK|START)([ \t]+(WORK|TRANSACTION))?[ \t]*;/)) {
 		out = out (head ~ /^ROLLBACK/ ? "ROLLBACK TO slipway" : "RELEASE slipway; SAVEPOINT slipway")
 		rest = substr(rest, RLENGTH)
@@ -56,10 +92,7 @@ function end_statement() {
 
 # command takes a command of psql, which has the rest of the line.
 function command() {
-	if (rest ~ /^\\(c|connect)([ \t]|$)/) {
-		print "line " NR " connects to another database; dump one database, without --create" >"/dev/stderr"
-		exit 1
-	}
+	if (rest ~ /^\\(c|connect)([ \t]|$)/) return connect()
 	if (rest ~ /^\\(q|quit)[ \t\r]*$/) { rest = ""; ended = 1 }
 	if (tolower(rest) ~ /^\\copy .*from[ \t]+stdin/) rows = 1
 	if (rest ~ /^\\g/) open = 0

@@ -24,7 +24,7 @@ test "$app" = "$POSTGRES_USER" || as_app="SET ROLE \"$app\"; " rights=NOSUPERUSE
 adapted() {
 	printf %s "$as_app" &&
 		{ "$@" || echo >"$work/failed"; } | awk -v dumped="$dumped" -v nested="$nested" -v as_app="$as_app" \
-			-v extensions="$work/extensions" "$adapt" && test ! -e "$work/failed"
+			-v source="$source" -v extensions="$work/extensions" "$adapt" && test ! -e "$work/failed"
 }
 plain() { if begins '^(PGDMP|toc\.dat)'; then pg_restore --no-owner --no-acl -f - "$f"; else cat "$f"; fi; }
 
@@ -198,9 +198,20 @@ END
 	fi
 }
 
+# find_source sets $source if a dump of plain SQL connects to one database, as those of pg_dump --create do.
+find_source() {
+	! begins '^(PGDMP|toc\.dat)' && grep -aqE '\\(c|connect)[[:space:]]' "$f" || return 0
+	: >"$work/connections"
+	awk -v connections="$work/connections" -v extensions=/dev/null "$adapt" "$f" >/dev/null || fail 'the dump cannot be read'
+	source=$(sort -u "$work/connections")
+	case $source in - | *'
+'*) source= ;; esac
+}
+
 # check_import reads the whole dump without loading it, and names all extensions that the server lacks.
 check_import() {
 	: >"$work/extensions"
+	test -n "$key" || find_source
 	if test -n "$key"; then adapted part contents; else adapted plain; fi >/dev/null || refuse 'nothing was imported'
 	on "$POSTGRES_DB" -c 'SELECT name FROM pg_available_extensions' >"$work/available" || exit 1
 	missing=$(sort -u "$work/extensions" | grep -vixF -f "$work/available" | awk '{ printf "%s%s", (NR > 1 ? ", " : ""), $0 }')
@@ -247,7 +258,7 @@ import() {
 }
 
 receive
-dumped=$key
+dumped=$key source=
 ! begins '^(PGDMP|toc\.dat|-- PostgreSQL database dump)' || dumped=yes
 super=$(on "$POSTGRES_DB" -c 'SELECT rolsuper FROM pg_roles WHERE rolname = session_user' 2>/dev/null) ||
 	super=$(on postgres -c 'SELECT rolsuper FROM pg_roles WHERE rolname = session_user') || exit 1
