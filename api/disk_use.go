@@ -23,7 +23,7 @@ const (
 
 // The kinds that both store.
 const (
-	DiskDeleted DiskKind = "deleted" // deleted apps and replaced data, which are kept for a day
+	DiskDeleted DiskKind = "deleted" // deleted apps and replaced data, which can still be brought back
 	DiskRack    DiskKind = "rack"    // the rack's state, metrics and own logs
 	DiskOther   DiskKind = "other"   // files that do not belong to the rack
 )

@@ -109,6 +109,8 @@ type Operation struct {
 	Volumes    []VolumeID   `json:"volumes,omitempty"`
 	Backup     BackupID     `json:"backup,omitempty"`
 	Deployment DeploymentID `json:"deployment,omitempty"`
+	// Undo is the command that brings back the data from before an import that has added to them.
+	Undo string `json:"undo,omitempty"`
 	// Record has the details of a rename, or of a move to or from AWS; nil for other kinds.
 	Record *AppOperation `json:"record,omitempty"`
 }
@@ -148,6 +150,8 @@ type Course struct {
 	// although one was asked for.
 	Before  BackupID `json:"before,omitzero" since:"13"`
 	Unsaved string   `json:"unsaved,omitzero" since:"13"`
+	// Deferred means that Before has not begun, because another backup has to end first.
+	Deferred bool `json:"deferred,omitzero" since:"16"`
 	// Automatic means that the rack began the restore, because the node of the data was lost.
 	Automatic bool `json:"automatic,omitzero" since:"14"`
 	// Retries is how many more times a new leader begins a restore anew, instead of failing it.

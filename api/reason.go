@@ -18,7 +18,7 @@ const (
 	ReasonNotReady Reason = "not_ready"
 	// ReasonWentBack means that a database did not become ready on new data, and has those of before again.
 	ReasonWentBack Reason = "went_back"
-	// ReasonUnsaved means that a path was not restored, because the backup before that has failed.
+	// ReasonUnsaved means that nothing was restored, because the backup before the restore has failed.
 	ReasonUnsaved Reason = "unsaved"
 	// ReasonMoving is for the pause of an app whose database moves to or from AWS.
 	ReasonMoving Reason = "moving"

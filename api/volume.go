@@ -27,5 +27,5 @@ type DeletedApp struct {
 	Until time.Time `json:"until"`
 }
 
-// KeptDeleted is how long a deleted app can be restored.
-const KeptDeleted = 24 * time.Hour
+// KeptDeleted is how long a deleted app can be restored, unless it was temporary or its backups are kept longer.
+const KeptDeleted = 7 * 24 * time.Hour

@@ -11,28 +11,34 @@ import (
 	"slipway/internal/engines"
 )
 
-// CopyData streams the export of a resource into the import of another one of the same app, and returns the size of the
-// dump. If the export or the import fails, the other resource keeps its data, or the error says how to restore that.
-func (c *Client) CopyData(ctx context.Context, app api.AppName, from, to api.ResourceName) (api.Bytes, error) {
+// Copied is the result of CopyData.
+type Copied struct {
+	Size api.Bytes // of the dump
+	Undo string    // as in api.Operation
+}
+
+// CopyData streams the export of a resource into the import of another one of the same app. If the export or the import
+// fails, the other resource keeps its data, or the error says how to restore that.
+func (c *Client) CopyData(ctx context.Context, app api.AppName, from, to api.ResourceName) (Copied, error) {
 	source, err := c.Resource(ctx, app, from)
 	if err != nil {
-		return 0, err
+		return Copied{}, err
 	}
 	target, err := c.Resource(ctx, app, to)
 	if err != nil {
-		return 0, err
+		return Copied{}, err
 	}
 	switch is, other := dataOf(source.Type), dataOf(target.Type); {
 	case source.Name == target.Name:
-		return 0, api.Errorf(api.CodeInvalid, "resource %s cannot be copied to itself; name another one", from)
+		return Copied{}, api.Errorf(api.CodeInvalid, "resource %s cannot be copied to itself; name another one", from)
 	case is != other:
-		return 0, api.Errorf(api.CodeInvalid,
+		return Copied{}, api.Errorf(api.CodeInvalid,
 			"resource %s is a %s, and cannot take the data of %s, which is a %s; copy to another %s",
 			to, target.Type, from, source.Type, is)
 	}
 	err = cmp.Or(speaks(app, source, "export", source.Export), speaks(app, target, "import", target.Import))
 	if err != nil {
-		return 0, err
+		return Copied{}, err
 	}
 
 	dump, w := io.Pipe()
@@ -44,7 +50,7 @@ func (c *Client) CopyData(ctx context.Context, app api.AppName, from, to api.Res
 		exported <- err
 		w.CloseWithError(err) // without an error, this is the end of the dump
 	}()
-	err = c.Import(ctx, app, to, dump)
+	undo, err := c.addDump(ctx, app, to, dump)
 	select {
 	case lost := <-exported:
 		// An export that fails ends the import, so its error is the cause.
@@ -56,7 +62,7 @@ func (c *Client) CopyData(ctx context.Context, app api.AppName, from, to api.Res
 		dump.Close()
 		err = cmp.Or(err, <-exported)
 	}
-	return size.n, err
+	return Copied{size.n, undo}, err
 }
 
 // dataOf returns the type whose data a resource has: postgres for rds-postgres. MySQL and MariaDB read each other's

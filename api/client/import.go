@@ -11,6 +11,12 @@ import (
 
 // Import adds a dump to the data of a resource, and waits for the result.
 func (c *Client) Import(ctx context.Context, app api.AppName, name api.ResourceName, from io.Reader) error {
+	_, err := c.addDump(ctx, app, name, from)
+	return err
+}
+
+// addDump is Import, and also returns the command that undoes it; "" for a database at AWS.
+func (c *Client) addDump(ctx context.Context, app api.AppName, name api.ResourceName, from io.Reader) (string, error) {
 	op, err := c.BeginImport(ctx, app, name, api.ImportOptions{}, from)
 	if err == nil && !op.Status.Ended() {
 		if op, err = c.WaitOperation(ctx, op, Wait{}, nil); err != nil {
@@ -18,13 +24,13 @@ func (c *Client) Import(ctx context.Context, app api.AppName, name api.ResourceN
 		}
 	}
 	if err != nil {
-		return err
+		return "", err
 	}
-	return op.Err()
+	return op.Undo, op.Err()
 }
 
 // BeginImport uploads a dump, and returns the operation that imports it. Without Replace, the dump is loaded into the
-// running database. The operation is then done already, and has no ID.
+// running database. The operation is then done already, has no ID, and says how to undo it.
 func (c *Client) BeginImport(
 	ctx context.Context, app api.AppName, name api.ResourceName, options api.ImportOptions, dump io.Reader,
 ) (api.Operation, error) {

@@ -115,9 +115,9 @@ func (a *fakeAgent) restore(ctx context.Context, v *state.View) {
 // discardedDumps begins imports without keeping their dumps.
 type discardedDumps struct{ control.Backups }
 
-func (discardedDumps) Add(_ context.Context, _ *api.VolumeRecord, _ string, dump io.Reader) error {
+func (discardedDumps) Add(_ context.Context, _ *api.VolumeRecord, _ string, dump io.Reader) (string, error) {
 	_, err := io.Copy(io.Discard, dump)
-	return err
+	return "slipway backups restore big-db KBEFORE", err
 }
 
 func (discardedDumps) Import(

@@ -25,8 +25,12 @@ func (d *fakeDisks) Findings() troubles.Disks { return troubles.Disks{} }
 
 func (d *fakeDisks) Report(context.Context, bool) (*api.DiskReport, error) {
 	return &api.DiskReport{
-		Disks:      []api.MachineDisk{{Server: "s1", DiskUsage: api.DiskUsage{Size: 100, Free: d.free}}},
-		Deleted:    []api.DeletedData{{ID: "replaced", Summary: "the replaced data of db"}},
+		Disks: []api.MachineDisk{{Server: "s1", DiskUsage: api.DiskUsage{Size: 100, Free: d.free}}},
+		Deleted: []api.DeletedData{
+			{ID: "replaced", App: "shop", Summary: "the replaced data of db"},
+			{ID: "shop.7", App: "shop", Summary: "the deleted app shop"},
+			{ID: "blog.9", App: "blog", Summary: "the deleted app blog"},
+		},
 		OldBackups: []api.DeletedData{{ID: "backup", Summary: "backup K1 of db"}},
 	}, nil
 }
@@ -40,20 +44,24 @@ func (d *fakeDisks) Free(
 	return d.Report(ctx, false)
 }
 
-func TestFreeingSpaceDeletesBackupsOnlyWithConsent(t *testing.T) {
-	replaced, both := []string{"replaced"}, []string{"replaced", "backup"}
+func TestFreeingSpaceDeletesDataOnlyWithConsent(t *testing.T) {
+	deleted, backup := []string{"replaced", "shop.7", "blog.9"}, []string{"backup"}
 	for name, try := range map[string]struct {
 		free    api.Bytes
 		flags   string
 		answers []string
 		want    []string
 	}{
-		"a script":                  {6, "--yes", nil, replaced},
-		"a script that asks for it": {50, "--yes --old-backups", nil, both},
-		"enough is free":            {50, "", []string{"y"}, replaced},
-		"a person declines":         {6, "", []string{"y", ""}, replaced},
-		"a person agrees":           {6, "", []string{"y", "y"}, both},
-		"the flag still asks":       {50, "--old-backups", []string{"y", "n"}, replaced},
+		"a script":                  {6, "--yes", nil, nil},
+		"an older script":           {6, "--yes --keep-deleted", nil, nil},
+		"a purge":                   {50, "--yes --deleted", nil, deleted},
+		"a purge of one app":        {50, "--deleted shop", []string{"y"}, []string{"shop.7"}},
+		"a purge by ID":             {50, "--yes --deleted blog.9", nil, []string{"blog.9"}},
+		"a script that asks for it": {50, "--yes --old-backups", nil, backup},
+		"enough is free":            {50, "", []string{"y"}, nil},
+		"a person declines":         {6, "", []string{"y", ""}, nil},
+		"a person agrees":           {6, "", []string{"y", "y"}, backup},
+		"the flag still asks":       {50, "--old-backups", []string{"y", "n"}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			disks := &fakeDisks{free: try.free}

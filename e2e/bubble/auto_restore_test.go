@@ -52,7 +52,7 @@ func TestALostVolumeIsRestoredAndItsOldDataKept(t *testing.T) {
 		r.nightFor(72 * time.Hour)
 		r.awaitScheduledBackup()
 		r.readyOn(2)
-		r.types("slipway rack disk --free --yes")
+		r.types("slipway rack disk --free --deleted --yes")
 		r.types("slipway volumes -a shop", "kept until you prune it")
 		r.types("slipway volumes revert web --generation 1 --yes -a shop")
 		r.reads(r.volume(), "saved", "yes", "unsaved", "yes")

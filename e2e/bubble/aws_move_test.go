@@ -32,13 +32,13 @@ func TestADatabaseMovesToAWS(t *testing.T) {
 		if _, err := r.CopyData(r.ctx, "shop", "database", "cache"); api.CodeOf(err) != api.CodeInvalid || !strings.Contains(err.Error(), "cannot take the data of database") {
 			t.Errorf("from postgres to redis: %v", err)
 		}
-		size, err := r.CopyData(r.ctx, "shop", "database", "database-aws")
-		if want := api.Bytes(len("dump of app at \ncomplete\n")); err != nil || size != want {
-			t.Errorf("%d bytes were copied, want %d: %v", size, want, err)
+		out, err := r.CopyData(r.ctx, "shop", "database", "database-aws")
+		if want := api.Bytes(len("dump of app at \ncomplete\n")); err != nil || out.Size != want {
+			t.Errorf("%d bytes were copied, want %d: %v", out.Size, want, err)
 		}
 		back, err := r.CopyData(r.ctx, "shop", "database-aws", "database")
-		if err != nil || back <= size {
-			t.Errorf("back from AWS, %d bytes were copied: %v", back, err)
+		if err != nil || back.Size <= out.Size || back.Undo == "" {
+			t.Errorf("back from AWS, the result is %+v: %v", back, err)
 		}
 
 		succeeded(r, r.deploy("shop", moving(`"database-aws:DATABASE_URL", "database-aws:DATABASE_HOST"`)))

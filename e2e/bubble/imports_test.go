@@ -126,6 +126,30 @@ func TestAnImportThatAdds(t *testing.T) {
 	})
 }
 
+// TestAnImportThatAddsCanBeUndone with the command that it prints, which backups undo names too.
+func TestAnImportThatAddsCanBeUndone(t *testing.T) {
+	withLedger(t, 1, func(s *ledgerApp) {
+		before := s.lines(s.data("shop", true))
+		op, err := s.beginImport(false, "mistake")
+		s.must(op, err)
+		if op.Undo == "" || !s.lines(s.data("shop", true))["mistake"] {
+			t.Fatalf("the import has ended as %+v", op)
+		}
+		_, err = s.tries("slipway backups undo usual -y -a shop")
+		s.mentions("the undo", err, op.Undo)
+		s.types(op.Undo + " --yes")
+		after := s.lines(s.data("shop", true))
+		for row := range before {
+			if !after[row] {
+				t.Errorf("%s is missing after the undo", row)
+			}
+		}
+		if after["mistake"] || len(before) == 0 {
+			t.Errorf("%d rows have become %v", len(before), after)
+		}
+	})
+}
+
 // TestTheImportOfAnOutdatedCLIIsRefused: CLIs before version 0.5 run the import command in the database's process.
 func TestTheImportOfAnOutdatedCLIIsRefused(t *testing.T) {
 	withLedger(t, 1, func(s *ledgerApp) {

@@ -280,6 +280,9 @@ func (l *ledger) command(ctx context.Context, c *container, p *fake.Process) int
 	tools, script := engines.Of("postgres").Tools(), p.Args[len(p.Args)-1]
 	var rows string
 	copies, counts := tools.Between(true)
+	if strings.HasSuffix(script, tools.Import) { // after the variables that say how to import
+		return l.importRows(ctx, c, p)
+	}
 	switch script {
 	case copies, counts:
 		return l.copyToAWS(ctx, c, p, script == copies)
@@ -306,8 +309,6 @@ func (l *ledger) command(ctx context.Context, c *container, p *fake.Process) int
 			return 1
 		}
 		l.with(func() { c.store("ledger", rows) })
-	case tools.Import, tools.ReplacingImport():
-		return l.importRows(ctx, c, p)
 	case tools.Logins:
 		logins, err := io.ReadAll(p.Stdin)
 		if err != nil || l.stopsDuringLogins(ctx, c, p) {

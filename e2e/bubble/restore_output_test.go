@@ -2,8 +2,13 @@ package bubble
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"slipway/api"
+	"slipway/api/client"
 )
 
 // A time limit interrupts a command in the same way as Ctrl-C.
@@ -65,4 +70,77 @@ func TestOneCommandUndoesTheRestoreOfAnApp(t *testing.T) {
 			t.Errorf("the generations are %v, want %v", generations(), before)
 		}
 	})
+}
+
+// TestARestoreNeverSkipsItsBackup: the database of a stopped app cannot be dumped, so nothing pretends to.
+func TestARestoreNeverSkipsItsBackup(t *testing.T) {
+	withLedger(t, 1, func(s *ledgerApp) {
+		s.types("slipway backups create -a shop")
+		s.types("slipway apps stop shop")
+		generations := s.data("shop", true).Generations
+		for _, line := range []string{"create usual", "create", "restore usual -y", "restore --all -y"} {
+			_, err := s.tries("slipway backups " + line + " -a shop")
+			s.mentions(line, err, "does not run")
+		}
+		backups, err := s.Backups(s.ctx, "shop")
+		s.must(backups, err)
+		failed := slices.ContainsFunc(backups, func(b api.Backup) bool { return !b.Status.Kept() })
+		if now := s.data("shop", true).Generations; failed || now != generations {
+			t.Errorf("%d generations have become %d, and the backups are %+v", generations, now, backups)
+		}
+		s.types("slipway backups create uploads -a shop")
+		s.types("slipway backups restore usual -y --no-backup -a shop")
+	})
+}
+
+// TestARestoreFailsWithItsBackup, and leaves the data in use.
+func TestARestoreFailsWithItsBackup(t *testing.T) {
+	withLedger(t, 1, func(s *ledgerApp) {
+		whole, err := s.BackUpApp(s.ctx, "shop", api.BackupSet{})
+		s.awaitDone(api.Operation{ID: api.OperationID(whole.ID), App: "shop", Status: api.OperationRunning}, err)
+		op, err := s.BeginRestore(s.ctx, "shop", client.RestoreRequest{Backup: whole.ID, Save: true})
+		s.must(op, err)
+		s.types("slipway apps operations cancel " + string(op.Backup) + " -a shop")
+		op, err = s.WaitOperation(s.ctx, op, client.Wait{}, nil)
+		s.must(op, err)
+		if op.Reason != api.ReasonUnsaved || s.data("shop", true).Current.Number != 1 {
+			t.Errorf("the restore has ended as %+v", op)
+		}
+	})
+}
+
+// TestAnUndoAsksTheNodeFirst, which is still listed as ready just after it has lost power.
+func TestAnUndoAsksTheNodeFirst(t *testing.T) {
+	inBubble(t, []string{"n1", "n2"}, func(r *rack) {
+		home := r.withAutoRestore()
+		r.types("slipway volumes move web --yes -a shop")
+		r.readyOn(2)
+		home.powerOff()
+		_, err := r.tries("slipway backups undo web --generation 1 --yes -a shop")
+		r.mentions("the undo", err, "does not answer; nothing was changed")
+		r.readyOn(2)
+		home.powerOn()
+		r.nightFor(time.Minute)
+		r.types("slipway backups undo web --generation 1 --yes -a shop", "Reverting web... OK", "Waiting for web... OK")
+	})
+}
+
+// TestARestoreTakesItsBackupAfterAnotherOne, instead of going without it or being refused.
+func TestARestoreTakesItsBackupAfterAnotherOne(t *testing.T) {
+	for _, whole := range []bool{false, true} {
+		withLedger(t, 1, func(s *ledgerApp) {
+			s.types("slipway backups create -a shop")
+			all, err := s.AppBackups(s.ctx, "shop")
+			s.must(all, err)
+			asked := client.RestoreRequest{Backup: all[0].ID, Save: true}
+			if !whole {
+				asked.Backup, asked.Resource = all[0].Members[0].ID, "usual"
+			}
+			s.must(s.BackUp(s.ctx, "shop", "usual"))
+			op := s.awaitDone(s.BeginRestore(s.ctx, "shop", asked))
+			if op.Backup == "" || strings.Contains(op.Message, "not backed up") {
+				t.Errorf("the restore has ended as %+v", op)
+			}
+		})
+	}
 }

@@ -42,7 +42,7 @@ func (r *rack) remove(app api.AppName) {
 	})
 }
 
-// TestADeletedAppComesBackWithItsVolumes: for a day, a deleted app can be restored on the node that has its volumes,
+// TestADeletedAppComesBackWithItsVolumes: for a week, a deleted app can be restored on the node that has its volumes,
 // with its environment and its domain. A new app of the same name gets none of this.
 func TestADeletedAppComesBackWithItsVolumes(t *testing.T) {
 	inBubble(t, []string{"n1", "n2", "n3"}, func(r *rack) {
@@ -103,16 +103,16 @@ func (r *rack) nightFor(d time.Duration) {
 	}
 }
 
-// TestTheVolumesOfADeletedAppGoAfterADay: the volumes of a deleted app are removed after a day, also from a node that
-// was off at that time.
-func TestTheVolumesOfADeletedAppGoAfterADay(t *testing.T) {
+// TestTheVolumesOfADeletedAppGoAfterAWeek, also from a node that was off at that time. Freeing space does not take them.
+func TestTheVolumesOfADeletedAppGoAfterAWeek(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		succeeded(r, r.deploy("shop", bare(1, volume)))
 		file := r.machines["n1"].keep("kept")
 		r.remove("shop")
-		r.nightFor(23 * time.Hour)
+		r.types("slipway rack disk --free --yes", "were kept")
+		r.nightFor(api.KeptDeleted - time.Hour)
 		if !exists(file) {
-			t.Fatal("the volume is gone after 23 hours")
+			t.Fatal("the volume is gone before a week has passed")
 		}
 		r.machines["n1"].powerCycle(61 * time.Minute)
 		r.await("end of the volume", time.Minute, func() bool { return !exists(file) })

@@ -291,7 +291,9 @@ func TestADatabaseComesBackOnItsOnlyNode(t *testing.T) {
 		out, _ := r.queryIn("resource-database", "SELECT note FROM notes")
 		return out, strings.Contains(out, "invalid page") && r.volume("database").Ready
 	})
-	r.mentions(restore(), "the data that it replaces was not backed up", "invalid page")
+	out, _ = r.Slipway("resources", "restore", "database", "--yes", "-a", ledgerApp)
+	r.mentions(out, "invalid page", "nothing was restored", "--no-backup")
+	restore("--no-backup")
 	note("good") // and not what the first restore has saved
 	// Until the restored data have a base backup, a restore asks whether to do without what was written since.
 	r.Must("resources", "backup", "database", "--base", "-a", ledgerApp)

@@ -47,10 +47,10 @@ func TestAnAdminFreesAFullDisk(t *testing.T) {
 	r.Await("the deleted app", time.Minute, func() (string, bool) {
 		return "", len(document[api.DiskReport](r, "rack", "disk", "--json").Deleted) == 1
 	})
-	out, _ := r.Slipway("rack", "disk", "--free")
+	out, _ := r.Slipway("rack", "disk", "--free", "--deleted")
 	contains(t, "without --yes", out, "PERMANENTLY", "the deleted app shop", "needs confirmation")
 	ballast.fill()
-	out = r.Must("rack", "disk", "--free", "--yes")
+	out = r.Must("rack", "disk", "--free", "--deleted", "--yes")
 	t.Log(out)
 	contains(t, "rack disk --free", out, "Freed ")
 	after := document[api.DiskReport](r, "rack", "disk", "--json").Disks[0]

@@ -49,7 +49,7 @@ var byMachines = []Command{
 	BeginVolumeBackup{}, EndVolumeBackup{}, DropVolumeBackup{}, BeginFileRestore{}, StartFileRestore{}, PauseFileRestore{},
 	EndFileRestore{}, BeginMove{}, StartMove{}, PauseMove{}, EndMove{}, // see package server/data/volumes
 	BeginUpgrade{}, PauseDatabase{}, BeginPassword{}, MovePassword{}, // see volume_upgrade_test.go
-	BackUpForPatch{}, ApplyPatch{}, // see package e2e/bubble
+	BackUpForPatch{}, ApplyPatch{}, BackUpForRestore{}, // see package e2e/bubble
 	BeginImport{}, // see volume_import_test.go
 	NoteEnd{}, ReportDisk{}, RefuseTwin{}, MoveMachine{}, NoteProblem{}, MoveResource{}, NoteResource{}, NoteTargets{}, PutValues{},
 	PutAuthorities{}, PutImportPassword{}, PutBucketKeys{}, NoteShared{}, EndRename{},

@@ -281,3 +281,6 @@ func (o older) bucketCannotBeDeclined() bool { return o < FormatV07 }
 
 // The data of a locked preview or trial is disposable, unless the lock was set by LockData.
 func (o older) onlyDataLocksProtectCopies() bool { return o < FormatV07 }
+
+// A restore of a database or of whole volumes goes ahead even if the backup that was to precede it cannot be made.
+func (o older) restoresGoAheadUnsaved() bool { return o < FormatV07 }

@@ -22,6 +22,12 @@ type (
 		// Automatic is as in api.Course. Such a restore comes into use only while the old data is still lost.
 		Automatic bool `json:",omitzero" since:"14"`
 	}
+	// BackUpForRestore begins the backup of a restore that is Deferred. Parts is as in BeginOwnedRestore.
+	BackUpForRestore struct {
+		App       api.AppName
+		Operation api.OperationID
+		Parts     []api.BackupID
+	}
 	// RetryRestore throws away what another leader has loaded into a directory. Suffix is as in GiveUpVolume.
 	RetryRestore struct {
 		App    api.AppName
@@ -38,6 +44,7 @@ type (
 
 // Type names of the commands in the log.
 func (BeginOwnedRestore) Type() string { return "begin_owned_restore" }
+func (BackUpForRestore) Type() string  { return "back_up_for_restore" }
 func (RetryRestore) Type() string      { return "retry_restore" }
 func (UseRestore) Type() string        { return "use_restore" }
 
@@ -66,9 +73,11 @@ func (cmd BeginOwnedRestore) apply(c *change) *api.Error {
 		switch unsaved := c.saveFirst(cmd, parts[0]); {
 		case unsaved == nil:
 			course.Before = cmd.Save
-		case replacesPath(parts[0]):
+		case c.needsBackupFirst(parts) && !replacesPath(parts[0]) && len(c.BackupsRunning(app)) > 0:
+			course.Before, course.Deferred = cmd.Save, true
+		case c.needsBackupFirst(parts):
 			return api.Errorf(unsaved.Code, "%s", withoutBackup(unsaved.Message))
-		default: // sick data are what restores are for
+		default:
 			course.Unsaved = c.storedMessage(unsaved)
 		}
 	}
@@ -81,8 +90,41 @@ func (cmd BeginOwnedRestore) apply(c *change) *api.Error {
 	return nil
 }
 
+func (cmd BackUpForRestore) apply(c *change) *api.Error {
+	parts := c.PartsOf(cmd.App, cmd.Operation)
+	if len(parts) == 0 || !parts[0].Restoring() || !CourseOf(parts[0]).Deferred {
+		return api.Errorf(api.CodeConflict, "restore %s does not wait for its backup", cmd.Operation)
+	}
+	first, course := parts[0].Restore, *parts[0].Restore.Course
+	begin := BeginOwnedRestore{Save: course.Before, Parts: cmd.Parts}
+	if first.Set != "" {
+		begin.Whole = &BeginAppRestore{}
+	} else if first.Files != nil {
+		begin.Files = &BeginFileRestore{}
+	}
+	c.actor = first.Author // a backup by the rack would count as a nightly one
+	course.Deferred = false
+	if err := c.saveFirst(begin, parts[0]); err != nil {
+		course.Unsaved = c.storedMessage(err)
+	}
+	for _, part := range parts {
+		r, _ := c.volume(cmd.App, part.ID) // it exists
+		r.Restore.Course = &course
+		c.saveVolume(r)
+	}
+	return nil
+}
+
 func replacesPath(r *api.VolumeRecord) bool {
 	return r.Restore.Files != nil && r.Restore.Files.Path != ""
+}
+
+// needsBackupFirst reports whether a restore that asks for a backup of what it replaces must not go ahead without it.
+// It may only if there is nothing to back up, because the data of each part is lost or was never written.
+func (v *View) needsBackupFirst(parts []*api.VolumeRecord) bool {
+	hasData := func(r *api.VolumeRecord) bool { return len(r.Current.Used) > 0 && v.LossOf(r) == nil }
+	return slices.ContainsFunc(parts, replacesPath) ||
+		!v.older().restoresGoAheadUnsaved() && slices.ContainsFunc(parts, hasData)
 }
 
 // PartsOf returns the records that a restore or an upgrade fills, or has filled.
@@ -103,13 +145,30 @@ func (c *change) saveFirst(cmd BeginOwnedRestore, r *api.VolumeRecord) *api.Erro
 			Parts: cmd.Parts}.apply(c)
 	case cmd.Files != nil:
 		return BeginVolumeBackup{App: r.App, Volume: r.ID, Backup: cmd.Save, Before: r.Restore.Backup}.apply(c)
-	case !c.willServe(r.Key()):
+	case !c.willServe(r.Key()) && c.older().restoresGoAheadUnsaved():
 		return api.Errorf(api.CodeConflict, "%s does not run", r.Name())
+	}
+	if err := c.NoDump(r.Key()); err != nil {
+		return err
 	}
 	return c.putBackup(api.Backup{
 		ID: cmd.Save, App: r.App, Resource: r.Service.Resource(), Status: api.BackupRunning, Author: c.actor, Created: c.at,
 		Type: r.Resource, Image: c.VersionIn(c.TargetRelease(a), r.Service).Image, Before: r.Restore.Backup,
 	})
+}
+
+// NoDump returns why a database cannot be backed up now; nil if it can.
+func (v *View) NoDump(k api.ServiceKey) *api.Error {
+	if v.willServe(k) {
+		return nil
+	}
+	next := fmt.Sprintf("see why: slipway why %s -a %s", k.Service, k.App)
+	if a, ok := v.App(k.App); ok {
+		if r, ok := v.Release(a.Release); ok && r.Stopped {
+			next = fmt.Sprintf("start the app first: slipway apps start %s", k.App)
+		}
+	}
+	return api.Errorf(api.CodeConflict, "%s does not run, so it cannot be backed up; %s", k.Service.Resource(), next)
 }
 
 // willServe reports whether a database is ready, or only restarts.
@@ -122,6 +181,14 @@ func (v *View) willServe(k api.ServiceKey) bool {
 func (v *View) Saved(r *api.VolumeRecord) (status api.BackupStatus, message string) {
 	if r.Restore.Course == nil || r.Restore.Course.Before == "" {
 		return "", ""
+	}
+	switch course := r.Restore.Course; {
+	case course.Deferred && r.Restoring():
+		return api.BackupRunning, ""
+	case course.Deferred:
+		return "", ""
+	case course.Unsaved != "":
+		return api.BackupFailed, course.Unsaved
 	}
 	id := r.Restore.Course.Before
 	if b := r.Backup(id); b != nil {
@@ -151,11 +218,11 @@ func (v *View) Loads(r *api.VolumeRecord) bool {
 	return status != api.BackupRunning && v.NoWayBack(r) == ""
 }
 
-// NoWayBack returns why the restore of a path must fail: the backup before it has, and it keeps no older generation. It
-// returns "" for any other restore, because sick data are what restores are for.
+// NoWayBack returns why a restore must fail: the backup before it has. It returns "" if the restore may go on.
 func (v *View) NoWayBack(r *api.VolumeRecord) string {
 	status, message := v.Saved(r)
-	if !replacesPath(r) || status == "" || status == api.BackupRunning || status.Kept() {
+	if status == "" || status == api.BackupRunning || status.Kept() || r.Restore.Kind() != api.OpRestore ||
+		!v.needsBackupFirst(v.PartsOf(r.App, RestoreID(r))) {
 		return ""
 	}
 	return withoutBackup(fmt.Sprintf("backup %s %s: %s", r.Restore.Course.Before, status, message))

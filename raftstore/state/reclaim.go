@@ -80,7 +80,7 @@ func (v *View) neededBuilds(a *api.App, now time.Time) map[api.BuildID]bool {
 	ahead := true // of the active release
 	for r := range v.Releases(a.Name) {
 		ahead = ahead && r.ID != a.Release
-		if r.Number == a.NextRelease-1 || ahead && now.Sub(r.Created) < api.KeptDeleted || v.JobNeeds(r.ID, "") {
+		if r.Number == a.NextRelease-1 || ahead && now.Sub(r.Created) < 24*time.Hour || v.JobNeeds(r.ID, "") {
 			needed[r.Build] = true
 		}
 	}

@@ -24,9 +24,12 @@ type databaseRow struct {
 	Oldest time.Time
 }
 
+// Detached reports whether the manifest no longer has the resource, so that nothing runs on its data.
+func (r databaseRow) Detached() bool { return r.Status == "detached" }
+
 // Rewinds returns the archive, if it can restore the database to some point in time; otherwise nil.
 func (r databaseRow) Rewinds() *api.Archive {
-	if r.Record == nil || r.Record.Archive.Latest().IsZero() {
+	if r.Record == nil || r.Detached() || r.Record.Archive.Latest().IsZero() {
 		return nil
 	}
 	return r.Record.Archive

@@ -34,3 +34,20 @@ func TestADatabaseSaysHowFarBackItCanBeRestored(t *testing.T) {
 		}
 	}
 }
+
+func TestADetachedDatabaseOffersOnlyWhatWorks(t *testing.T) {
+	u, f := newUser(t)
+	for _, f.detached = range []bool{false, true} {
+		for _, page := range []string{"apps/shop/data", "apps/shop/databases/database"} {
+			body := u.get(page).Body.String()
+			for text, want := range map[string]bool{
+				"/backup?resource=": !f.detached, "/restore-time?": !f.detached, "/restore?backup=": !f.detached,
+				"Can be restored": !f.detached, "To get it back": f.detached, "/download?backup=": true,
+			} {
+				if strings.Contains(body, text) != want {
+					t.Errorf("detached: %t; %s should have %q: %t", f.detached, page, text, want)
+				}
+			}
+		}
+	}
+}

@@ -39,9 +39,10 @@ type fakeRack struct {
 	viewer   bool          // the pass is that of a viewer
 	troubles []api.Trouble // nil for some of each sort
 
-	listed  []api.AppInfo // nil for the usual apps
-	noDumps bool          // the database has no backups besides its archive
-	rewinds *api.Archive  // nil for an archive of seven days
+	listed   []api.AppInfo // nil for the usual apps
+	noDumps  bool          // the database has no backups besides its archive
+	detached bool          // the database is no longer in the manifest
+	rewinds  *api.Archive  // nil for an archive of seven days
 
 	manifest *api.ManifestInfo // nil for heldText
 
@@ -269,6 +270,9 @@ func (f *fakeRack) ListResources(ctx context.Context, _ *pb.AppRequest) (*pb.Doc
 		Service: "resource-database", Process: "pdatabasedb", Activity: []string{"activity"}, End: []string{"end"}}
 	if f.noDumps {
 		database.Backup = nil
+	}
+	if f.detached {
+		database = api.ResourceInfo{Name: "database", Type: "postgres", Status: "detached"}
 	}
 	if f.tokens[secretOf(ctx)].Role != api.RoleViewer {
 		database.URL = "postgres://app:" + secretValue + "@database.shop:5432/app"

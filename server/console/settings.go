@@ -169,7 +169,7 @@ func askDelete(l *call) (*form, error) {
 	f := &form{
 		Title: "Delete " + string(l.app()), Label: "Delete app", Danger: true, Confirm: string(l.app()),
 		Says: "This stops the app and deletes its releases, environment variables, databases and volumes. You can restore " +
-			"it from Deleted apps within 24 hours.",
+			"it from Deleted apps, which says until when.",
 		Back: l.at("settings"), Tab: "settings", Command: "slipway apps remove " + string(l.app()),
 		Basis: basis(app.Created, app.Deployment),
 		do: func() (outcome, error) {

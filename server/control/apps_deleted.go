@@ -9,6 +9,7 @@ import (
 	"slipway/api/pb"
 	"slipway/raftstore/state"
 	"slipway/server/migrate"
+	"slipway/server/steps/reap"
 )
 
 // ListDeleted lists the deleted apps that can be restored.
@@ -21,7 +22,7 @@ func (s *Server) ListDeleted(ctx context.Context, _ *pb.ListAppsRequest) ([]api.
 	for d := range v.DeletedApps() {
 		if s.reaches(ctx, v, &d.App) {
 			list = append(list,
-				api.DeletedApp{ID: d.ID, Name: d.App.Name, Deleted: d.Deleted, Until: d.Deleted.Add(api.KeptDeleted)})
+				api.DeletedApp{ID: d.ID, Name: d.App.Name, Deleted: d.Deleted, Until: reap.KeptUntil(d)})
 		}
 	}
 	return list, nil

@@ -254,7 +254,7 @@ func describeClient(info *api.ResourceInfo, r *state.ManagedResource) {
 // happen to its type, or if its backups are turned off.
 func wayBackAtAWS(r *state.ManagedResource) string {
 	kind, _ := managed.KindOf(r.Type, "")
-	if !engines.Of(kind.Plain).Dump.StopsHalfway || r.Actual()[managed.BackupDays] == "0" {
+	if engines.Of(kind.Plain).Dump.InTransaction || r.Actual()[managed.BackupDays] == "0" {
 		return ""
 	}
 	return managed.RestoreFrom + ": " + string(r.Name)

@@ -63,7 +63,8 @@ func (s *Server) importDump(
 	s.noteSession(ctx, s.cfg.Store.View(),
 		state.NoteSession{App: record.App, Object: record.Name(), What: "import into " + record.Name()}, true)
 	op = api.Operation{Kind: api.OpImport, App: record.App, Object: record.Name(), Status: api.OperationDone}
-	return op, s.cfg.Backups.Add(ctx, record, req.actor, dump)
+	op.Undo, err = s.cfg.Backups.Add(ctx, record, req.actor, dump)
+	return op, err
 }
 
 // beginReplacing starts the operation that replaces the data of a database, when the whole dump has arrived.

@@ -32,7 +32,7 @@ type GrowingDisk struct {
 
 const (
 	diskCommand = "slipway rack disk"
-	diskAdvice  = "Enlarge the disk or delete data. To delete caches, garbage and deleted apps now, run: " +
+	diskAdvice  = "Enlarge the disk or delete data. To delete caches and garbage now, run: " +
 		diskCommand + " --free"
 	// prunedFor is how long a loss is reported, and prunedShown how many are named.
 	prunedFor, prunedShown = 24 * time.Hour, 5

@@ -22,8 +22,8 @@ func (s CLI) deleteAppCommand() *cobra.Command {
 		Long: "Stop an app and delete everything that belongs to it. The command lists any\n" +
 			"volumes that will be deleted and, on a terminal, asks for confirmation. A\n" +
 			"locked app cannot be deleted.\n\n" +
-			"If you change your mind, you have 24 hours to restore the app with\n" +
-			"`slipway apps undelete`.",
+			"If you change your mind, `slipway apps undelete` restores the app with its data\n" +
+			"for a week, or for as long as its backups are kept if that is longer.",
 		Example: "  slipway apps remove hello\n  slipway apps remove hello --yes", Args: shell.Between(1, 1),
 		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
 			return s.deleteApp(ctx, c, api.AppName(c.Args[0]), f)
@@ -36,7 +36,7 @@ func (s CLI) deleteAppCommand() *cobra.Command {
 
 func (s CLI) undeleteAppCommand() *cobra.Command {
 	return s.NewCommand(shell.Command{
-		Use: "undelete [ID]", Short: "Restore an app that was deleted in the last 24 hours",
+		Use: "undelete [ID]", Short: "Restore a deleted app with its data",
 		Long: "Restore a deleted app with its volumes, releases and environment variables, and\n" +
 			"deploy the release that was active. Without an argument, the command lists the\n" +
 			"apps that you can restore, and until when.\n\n" +
@@ -105,6 +105,8 @@ func (s CLI) deleteApp(ctx context.Context, c shell.Call, app api.AppName, f del
 	if f.wait {
 		s.printUndeleteHint(ctx, c.Rack, app)
 		s.printRemains(ctx, c.Rack, app)
+	} else {
+		fmt.Fprintln(s.Err, "To see whether and until when you can restore it: slipway apps undelete")
 	}
 	return s.Print(map[string]any{"name": app, "deleted": true}, shell.Nothing)
 }
@@ -117,7 +119,7 @@ func (s CLI) confirmDeletion(ctx context.Context, rack *client.Client, app api.A
 		if yes || !s.Attended() || api.CodeOf(err) == api.CodeNotFound {
 			return nil
 		}
-		return s.Confirm(ctx, fmt.Sprintf("App %s stops. After 24 hours, its releases and variables are gone. Go on?", app))
+		return s.Confirm(ctx, fmt.Sprintf("Delete %s with its releases and variables?", app))
 	}
 	for _, v := range volumes {
 		made := ""
@@ -157,8 +159,8 @@ func (s CLI) printUndeleteHint(ctx context.Context, rack *client.Client, app api
 			last = d
 		}
 	}
-	if last.ID != "" {
-		fmt.Fprintf(s.Err, "You can restore it for 24 hours: slipway apps undelete %s\n", last.ID)
+	if days := int(last.Until.Sub(last.Deleted) / (24 * time.Hour)); days > 0 {
+		fmt.Fprintf(s.Err, "You can restore it for %s: slipway apps undelete %s\n", shell.Count(days, "day"), last.ID)
 	}
 }
 

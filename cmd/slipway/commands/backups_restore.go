@@ -90,7 +90,8 @@ const restoreBackupHelp = "Replace data with a backup. NAME is a database, a buc
 	"only if that succeeds. This works even if the data's node is lost. The old data\n" +
 	"is kept for a day, for `slipway backups undo`. The restore continues even if\n" +
 	"you press Ctrl-C, and you can follow it with `slipway apps operations`.\n\n" +
-	"A running database is backed up first. You can also restore Postgres, MySQL and\n" +
+	"A database is backed up first, unless its data is lost. If that is not possible,\n" +
+	"nothing is restored without --no-backup. You can also restore Postgres, MySQL and\n" +
 	"MariaDB to any second in the window that `slipway backups` shows, which takes\n" +
 	"no backup first. If one of these has lost its data, the default is the latest\n" +
 	"possible moment, unless there is a newer backup. To leave the database\n" +

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -70,8 +71,8 @@ func checkUndo(names []string, all bool, generation int32) error {
 	return nil
 }
 
-// findUndo is findReverts, but refuses to go past the restore of a single path. That replaces no generation, so the
-// default would undo an earlier restore instead, and with it everything that was written since.
+// findUndo is findReverts, but refuses to go past the restore of a single path, or an import that has added data. These
+// replace no generation, so the default would undo an earlier restore instead, with all that was written since.
 func findUndo(ctx context.Context, c shell.Call, generation int32) ([]reversion, error) {
 	for _, name := range c.Args {
 		if generation != 0 || strings.Contains(name, "@") {
@@ -86,8 +87,27 @@ func findUndo(ctx context.Context, c shell.Call, generation int32) ([]reversion,
 				"restore their path from the backup that was made before it, see: slipway backups list %[1]s -a %s",
 				name, v.App)
 		}
+		if err := checkNotImported(ctx, c, &v); err != nil {
+			return nil, err
+		}
 	}
 	return findReverts(ctx, c, generation)
+}
+
+// checkNotImported returns the way back as an error, if a dump was added to the data that a database uses now.
+func checkNotImported(ctx context.Context, c shell.Call, v *api.VolumeStatus) error {
+	if v.Resource == "" {
+		return nil
+	}
+	all, err := c.Rack.Backups(ctx, c.App)
+	for _, b := range all { // newest first
+		if b.Service() == v.Key() && b.Before == api.BeforeImport && b.Status.Kept() && b.Created.After(v.Current.Since) {
+			return api.Errorf(api.CodeConflict, "a dump was added to %s, so its previous data is in a backup; to go back "+
+				"to %s, run: slipway backups restore %[1]s -a %[3]s %[4]s",
+				v.Name(), api.FormatMoment(b.Created.Truncate(time.Second)), v.App, b.ID)
+		}
+	}
+	return err
 }
 
 // restoredInPlace reports whether the last change of a volume was a restore of files into the generation in use.

@@ -198,5 +198,5 @@ func (s CLI) awaitSaved(ctx context.Context, rack *client.Client, op *api.Operat
 	return op.Backup, nil
 }
 
-// errUnsaved does not end a command: sick data are what restores are for.
+// errUnsaved does not end a command, because the rack decides whether the restore goes on.
 var errUnsaved = errors.New("the backup has failed")

@@ -15,48 +15,82 @@ import (
 	"slipway/internal/space"
 )
 
+const diskHelp = "Show each machine's disk usage by app and by kind of data. RECLAIMABLE is the\n" +
+	"amount that the rack may delete automatically when it needs the space. If a disk\n" +
+	"is running out of inodes, a second table shows which apps have the most files.\n\n" +
+	"To delete caches and garbage now, pass --free. The command lists what it will\n" +
+	"delete and asks for confirmation. This works even when a disk is completely full.\n\n" +
+	"Add --deleted to also purge deleted apps, and data that a restore or a move has\n" +
+	"replaced. To purge only some deleted apps, pass their names or IDs as well.\n\n" +
+	"If a server's disk is still nearly full, the command then lists the old backups\n" +
+	"and asks again. With --yes, it deletes backups only if you add --old-backups."
+
+// freeFlags say what to delete from the disks. keepDeleted asks for the default, and only scripts still pass it.
+type freeFlags struct{ free, deleted, keepDeleted, oldBackups, yes bool }
+
+func (f *freeFlags) check(_ context.Context, apps []string) error {
+	switch {
+	case f.deleted && f.keepDeleted:
+		return shell.Usage("--deleted and --keep-deleted contradict each other")
+	case f.deleted && !f.free:
+		return shell.Usage("--deleted needs --free")
+	case f.oldBackups && !f.free:
+		return shell.Usage("--old-backups needs --free")
+	case len(apps) > 0 && !f.deleted:
+		return shell.Usage("the name of a deleted app needs --free --deleted")
+	}
+	return nil
+}
+
 func (s CLI) rackDiskCommand() *cobra.Command {
-	var free, keepDeleted, oldBackups, yes bool
+	f := &freeFlags{}
 	c := s.NewCommand(shell.Command{
-		Use: "disk", Short: "Show disk usage, or free up disk space",
-		Example: "  slipway rack disk\n  slipway rack disk --free\n  slipway rack disk --free --keep-deleted --yes",
-		Long: "Show each machine's disk usage by app and by kind of data. RECLAIMABLE is the\n" +
-			"amount that the rack may delete automatically when it needs the space. If a disk\n" +
-			"is running out of inodes, a second table shows which apps have the most files.\n\n" +
-			"To free space now, pass --free. The command lists what it can delete and asks\n" +
-			"for confirmation: caches, garbage, deleted apps, and data that a restore or a\n" +
-			"move has replaced. This works even when a disk is completely full.\n\n" +
-			"If a server's disk is still nearly full, the command then lists the old backups\n" +
-			"and asks again. With --yes, it deletes backups only if you add --old-backups.",
-		Check: func(context.Context, []string) error {
-			if keepDeleted && !free {
-				return shell.Usage("--keep-deleted needs --free")
-			}
-			if oldBackups && !free {
-				return shell.Usage("--old-backups needs --free")
-			}
-			return nil
-		},
+		Use: "disk [DELETED-APP...]", Short: "Show disk usage, or free up disk space", Args: shell.Between(0, -1),
+		Example: "  slipway rack disk\n  slipway rack disk --free\n  slipway rack disk --free --deleted hello",
+		Long:    diskHelp, Check: f.check,
 		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
 			report, err := c.Rack.Disks(ctx, false)
 			if err != nil {
 				return err
 			}
-			if !free {
+			if !f.free {
 				return s.Print(report, func() error { return s.printDisks(report) })
 			}
-			if keepDeleted {
-				report.Deleted = nil
+			if report.Deleted, err = chooseDeleted(report.Deleted, f.deleted, c.Args); err != nil {
+				return err
 			}
-			return s.freeDisks(ctx, c.Rack, report, oldBackups, yes)
+			return s.freeDisks(ctx, c.Rack, report, f)
 		}),
 	})
-	c.Flags().BoolVar(&free, "free", false, "free space now, after showing what will be deleted")
-	c.Flags().BoolVar(&keepDeleted, "keep-deleted", false, "with --free, keep deleted apps and replaced data")
-	c.Flags().BoolVar(&oldBackups, "old-backups", false,
+	c.Flags().BoolVar(&f.free, "free", false, "free space now, after showing what will be deleted")
+	c.Flags().BoolVar(&f.deleted, "deleted", false, "with --free, also purge deleted apps and replaced data")
+	c.Flags().BoolVar(&f.keepDeleted, "keep-deleted", false, "keep deleted apps and replaced data, which is the default")
+	c.Flags().Lookup("keep-deleted").Hidden = true
+	c.Flags().BoolVar(&f.oldBackups, "old-backups", false,
 		"with --free, also delete backups that have a newer proved one")
-	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	c.Flags().BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation")
 	return c
+}
+
+// chooseDeleted returns the data that an admin has asked to purge: none, all, or the named deleted apps.
+func chooseDeleted(all []api.DeletedData, asked bool, apps []string) ([]api.DeletedData, error) {
+	if !asked {
+		return nil, nil
+	}
+	if len(apps) == 0 {
+		return all, nil
+	}
+	names := func(app string, d api.DeletedData) bool { // only the ID of an app begins with its name and a dot
+		return strings.HasPrefix(d.ID, string(d.App)+".") && (app == d.ID || app == string(d.App))
+	}
+	for _, app := range apps {
+		if !slices.ContainsFunc(all, func(d api.DeletedData) bool { return names(app, d) }) {
+			return nil, api.NotFoundSee("deleted app", app, nil, "slipway apps undelete")
+		}
+	}
+	return keep(all, func(d api.DeletedData) bool {
+		return slices.ContainsFunc(apps, func(app string) bool { return names(app, d) })
+	}), nil
 }
 
 func diskName(d api.MachineDisk) string { return shell.OneLine(d.Machine + " (" + d.Path + ")") }
@@ -129,10 +163,10 @@ func (s CLI) warnUnmeasured(report api.DiskReport) {
 }
 
 // freeDisks shows what a report allows to delete, asks, and deletes it. Backups come last, with their own question.
-func (s CLI) freeDisks(ctx context.Context, rack *client.Client, shown api.DiskReport, oldBackups, yes bool) error {
+func (s CLI) freeDisks(ctx context.Context, rack *client.Client, shown api.DiskReport, f *freeFlags) error {
 	s.sayFreeable(shown)
 	s.warnUnmeasured(shown)
-	if !yes {
+	if !f.yes {
 		if err := s.Confirm(ctx, "Delete this now?"); err != nil {
 			return err
 		}
@@ -141,8 +175,11 @@ func (s CLI) freeDisks(ctx context.Context, rack *client.Client, shown api.DiskR
 	if err != nil {
 		return err
 	}
-	offer := oldBackups || slices.ContainsFunc(after.Disks, isCrowdedServer)
-	if offer && s.offerBackups(ctx, after, oldBackups, yes) {
+	if len(after.Deleted) > 0 && !f.deleted {
+		s.Say("Deleted apps and replaced data were kept. To list and purge them, run: slipway rack disk --free --deleted")
+	}
+	offer := f.oldBackups || slices.ContainsFunc(after.Disks, isCrowdedServer)
+	if offer && s.offerBackups(ctx, after, f.oldBackups, f.yes) {
 		first := after
 		if after, err = s.removeData(ctx, rack, first.OldBackups); err != nil {
 			return err
@@ -214,7 +251,7 @@ func (s CLI) sayFreeable(report api.DiskReport) {
 	if len(report.Deleted) == 0 {
 		return
 	}
-	s.Say("Data to delete PERMANENTLY (to keep it, add --keep-deleted):")
+	s.Say("Data to delete PERMANENTLY:")
 	var total api.Bytes
 	for _, d := range report.Deleted {
 		s.Say("  %s", shell.OneLine(d.Summary))

@@ -319,7 +319,7 @@ func (s CLI) deleteSharedCommand() *cobra.Command {
 		Use: "remove RESOURCE", Names: shell.SharedNames, Short: "Remove a shared resource with its data",
 		Args: shell.Between(1, 1),
 		Long: "Delete a shared resource and its data. You cannot delete a resource while an\n" +
-			"app uses it. If you change your mind, you have 24 hours to restore it with\n" +
+			"app uses it. If you change your mind, you have a week to restore it with\n" +
 			"`slipway apps undelete`.",
 		Example: "  slipway rack resources remove main --yes",
 		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {

@@ -38,9 +38,9 @@ func (s CLI) copyResourceCommand() *cobra.Command {
 		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
 			done := copied{From: api.ResourceName(c.Args[0]), To: api.ResourceName(c.Args[1])}
 			began := s.Now()
-			if err := s.Step("Copying "+c.Args[0]+" to "+c.Args[1], func() (_ string, err error) {
-				done.Bytes, err = s.copyResource(ctx, c.Rack, c.App, done.From, done.To)
-				done.Took = s.Now().Sub(began)
+			if err := s.Step("Copying "+c.Args[0]+" to "+c.Args[1], func() (string, error) {
+				result, err := s.copyResource(ctx, c.Rack, c.App, done.From, done.To)
+				done.Bytes, done.Undo, done.Took = result.Size, result.Undo, s.Now().Sub(began)
 				if done.Bytes == 0 {
 					return shell.FormatDuration(done.Took), err
 				}
@@ -48,6 +48,7 @@ func (s CLI) copyResourceCommand() *cobra.Command {
 			}); err != nil {
 				return err
 			}
+			s.sayUndo(done.Undo)
 			s.noteOthers(ctx, c.Rack, c.App, done.From)
 			return s.Print(done, func() error {
 				from := manifest.Resource{Name: done.From}
@@ -95,19 +96,20 @@ type copied struct {
 	To    api.ResourceName `json:"to"`
 	Bytes api.Bytes        `json:"bytes"` // of the dump
 	Took  time.Duration    `json:"took"`
+	Undo  string           `json:"undo,omitempty"` // the command that brings back what the target had
 }
 
-// copyResource copies the data of one resource into another, and returns the size of the dump if there is one.
+// copyResource copies the data of one resource into another.
 func (s CLI) copyResource(
 	ctx context.Context, rack *client.Client, app api.AppName, from, to api.ResourceName,
-) (api.Bytes, error) {
+) (client.Copied, error) {
 	source, err := rack.Resource(ctx, app, from)
 	if err != nil {
-		return 0, err
+		return client.Copied{}, err
 	}
 	target, err := rack.Resource(ctx, app, to)
 	if err != nil {
-		return 0, err
+		return client.Copied{}, err
 	}
 	if leftBehind(&source) && source.Type == target.Type && target.Process != "" {
 		return s.copyLeftBehind(ctx, rack, app, &source, &target)
@@ -117,7 +119,7 @@ func (s CLI) copyResource(
 	}
 	if from != to && runs(&source) && runs(&target) {
 		if err := checkEmptyCache(ctx, rack, app, &target); err != nil {
-			return 0, err
+			return client.Copied{}, err
 		}
 	}
 	return rack.CopyData(ctx, app, from, to)

@@ -51,25 +51,27 @@ func (s CLI) exportData(
 	return rack.ReadBackup(ctx, app, b.ID, w)
 }
 
-// copyLeftBehind imports the last backup of a database into another one of its type, and returns the dump's size.
+// copyLeftBehind imports the last backup of a database into another one of its type.
 func (s CLI) copyLeftBehind(
 	ctx context.Context, rack *client.Client, app api.AppName, source, target *api.ResourceInfo,
-) (api.Bytes, error) {
+) (client.Copied, error) {
 	if engines.Of(target.Type).Dump.Load == engine.ByReplication {
 		if err := checkEmptyCache(ctx, rack, app, target); err != nil {
-			return 0, err
+			return client.Copied{}, err
 		}
 	}
 	b, err := s.lastBackup(ctx, rack, app, source.Name)
 	if err != nil {
-		return 0, err
+		return client.Copied{}, err
 	}
 	dump, w := io.Pipe()
 	defer dump.Close() // ends the goroutine if the import stops reading
 	go func() { w.CloseWithError(rack.ReadBackup(ctx, app, b.ID, w)) }()
-	if err := rack.Import(ctx, app, target.Name, dump); err != nil {
-		return 0, fmt.Errorf("%w; to replace all data of %s instead: slipway backups restore %s %s --to %[2]s -a %[5]s",
+	op, err := rack.BeginImport(ctx, app, target.Name, api.ImportOptions{}, dump)
+	if err != nil {
+		return client.Copied{}, fmt.Errorf(
+			"%w; to replace all data of %s instead: slipway backups restore %s %s --to %[2]s -a %[5]s",
 			err, target.Name, source.Name, b.ID, app)
 	}
-	return b.Dump, nil
+	return client.Copied{Size: b.Dump, Undo: op.Undo}, nil
 }

@@ -18,9 +18,10 @@ import (
 
 const importHelp = "Import a dump into a database. The dump can be plain or gzipped SQL or, for\n" +
 	"Postgres, the output of `pg_dump -Fc`.\n\n" +
-	"By default, the dump is loaded into the running database, with no downtime. If\n" +
-	"that fails, Postgres rolls everything back. MySQL and MariaDB cannot roll back\n" +
-	"schema changes, so the error names the command that restores the previous data.\n\n" +
+	"By default, the dump is loaded into the running database, with no downtime. The\n" +
+	"rack first makes sure that it can restore the previous data, and the command\n" +
+	"prints how to do that. A dump of one database is loaded into the app's database,\n" +
+	"whatever its name is in the dump.\n\n" +
 	"With --replace, the rack loads the dump into a second, empty database, and\n" +
 	"switches over if that succeeds. The only downtime is a restart, and you have a\n" +
 	"day to undo the import with `slipway backups undo`. Use --replace if your\n" +
@@ -101,6 +102,7 @@ func (s CLI) importDump(
 		return "", err
 	})
 	if err != nil || op.ID == "" {
+		s.sayUndo(op.Undo)
 		return err
 	}
 	if op.Message != "" {
@@ -109,6 +111,13 @@ func (s CLI) importDump(
 	s.sayKept(&now, string(name))
 	s.adviseRackBackup(ctx, rack)
 	return nil
+}
+
+// sayUndo prints the command that undoes an import into a live database, if there is one.
+func (s CLI) sayUndo(command string) {
+	if command != "" {
+		s.Say("To go back to the data from before: %s", shell.OneLine(command))
+	}
 }
 
 // addingWork says what becomes of an import that adds, if its command is interrupted.

@@ -92,20 +92,19 @@ func (s CLI) askAndRevert(ctx context.Context, rack *client.Client, all []revers
 
 // revert switches all volumes before it waits for any service, so that their data is out of step only for a moment.
 func (s CLI) revert(ctx context.Context, rack *client.Client, all []reversion) error {
+	if err := s.switchAll(ctx, rack, all); err != nil {
+		return err
+	}
 	var records []api.VolumeRecord
-	for i, r := range all {
-		err := s.Step("Reverting "+r.volume.Name(), func() (string, error) {
-			if i == 0 {
-				if err := switchAll(ctx, rack, all); err != nil {
-					return "", err
-				}
-			}
+	for _, r := range all {
+		err := s.Step("Waiting for "+r.volume.Name(), func() (string, error) {
 			now, err := s.awaitRevert(ctx, rack, r.volume)
 			records = append(records, now.VolumeRecord)
-			return fmt.Sprintf("generation %d, on node %s, %s", r.to.Number, r.to.NodeName, contentOf(r.to)), err
+			return "", err
 		})
 		if err != nil {
-			return err
+			return fmt.Errorf("the undo was applied, and %s now uses generation %d, but it is not ready: %w",
+				r.volume.Name(), r.to.Number, err)
 		}
 	}
 	s.adviseRackBackup(ctx, rack)
@@ -116,9 +115,12 @@ func (s CLI) revert(ctx context.Context, rack *client.Client, all []reversion) e
 }
 
 // switchAll asks the rack for each revert. If the rack refuses one, the error says how to finish the rest.
-func switchAll(ctx context.Context, rack *client.Client, all []reversion) error {
+func (s CLI) switchAll(ctx context.Context, rack *client.Client, all []reversion) error {
 	for i, r := range all {
-		_, err := rack.RevertVolume(ctx, r.volume.App, r.volume.ID, r.to.Number)
+		err := s.Step("Reverting "+r.volume.Name(), func() (string, error) {
+			_, err := rack.RevertVolume(ctx, r.volume.App, r.volume.ID, r.to.Number)
+			return fmt.Sprintf("generation %d, on node %s, %s", r.to.Number, r.to.NodeName, contentOf(r.to)), err
+		})
 		if err != nil && i > 0 {
 			return fmt.Errorf("only %d of %d volumes were reverted, and %s was not: %w; to revert the rest: %s",
 				i, len(all), r.volume.Name(), err, revertAllCommand(all[i:]))

@@ -72,8 +72,6 @@ type Dump struct {
 	OneDatabase bool
 	// InTransaction means that Tools.Import changes nothing if it is stopped.
 	InTransaction bool
-	// StopsHalfway means that a bad dump can fail after a part of it has taken effect; see Tools.AddingImport.
-	StopsHalfway bool
 }
 
 // Format is the format of a dump. It decides how a proof compares the contents.

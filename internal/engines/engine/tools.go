@@ -1,7 +1,5 @@
 package engine
 
-import "strings"
-
 // Tools are shell commands that run in the process of a resource, with its variables. The type's Abilities say which
 // of them exist.
 //
@@ -102,14 +100,11 @@ func (t Tools) LossesOf(c Change) string {
 // anything. It first drops what init scripts have put into the app's database.
 func (t Tools) ReplacingImport() string { return "disposable=yes from_empty=yes\n" + t.Import }
 
-// AddingImport returns Import for a server that has other clients. If the type has Dump.StopsHalfway, undo is the
-// command with which a user can go back. The script names it after a failure, instead of reloading the previous data
-// over what the app has written meanwhile.
+// AddingImport returns Import for a server that has other clients. undo is the command with which a user can go
+// back. The script names it after a failure that has left a part of the dump behind, instead of reloading the previous
+// data over what the app has written meanwhile.
 func (t Tools) AddingImport(undo string) string {
-	if undo == "" {
-		return t.Import
-	}
-	return "way_back='" + strings.ReplaceAll(undo, "'", `'\''`) + "'\n" + t.Import
+	return Variable("way_back", undo) + t.Import
 }
 
 // Between returns two commands for the container of a database, which also reach one of the same type elsewhere. Copy

@@ -66,7 +66,7 @@ func (f flavour) abilities() engine.Abilities {
 	return engine.Abilities{
 		Console: yes,
 		Dump: engine.Dump{
-			Ability: yes, Format: engine.MySQLSQL, Load: engine.ByScript, OneDatabase: true, StopsHalfway: true,
+			Ability: yes, Format: engine.MySQLSQL, Load: engine.ByScript, OneDatabase: true,
 		},
 		Prove:       yes,
 		Archive:     engine.Archive{Ability: yes, Log: engine.BinaryLog},

@@ -15,25 +15,30 @@ import (
 	"slipway/server/term"
 )
 
-// Add receives a whole dump, and loads it into a database that keeps serving its clients.
-func (r *Runner) Add(ctx context.Context, record *api.VolumeRecord, author string, dump io.Reader) error {
+// Add receives a whole dump, and loads it into a database that keeps serving its clients. It returns the command
+// that brings back the data from before.
+func (r *Runner) Add(ctx context.Context, record *api.VolumeRecord, author string, dump io.Reader) (string, error) {
 	u, _, err := r.receive(textfile.NewReader(dump))
 	if err != nil {
-		return fmt.Errorf("%w; nothing was imported", err)
+		return "", fmt.Errorf("%w; nothing was imported", err)
 	}
 	defer u.file.Close()
 	if _, busy := r.adding.LoadOrStore(record.ID, true); busy { // the scripts use fixed names for what they stage
-		return api.Errorf(api.CodeConflict, "another dump is being imported into %s; try again when that has ended",
+		return "", api.Errorf(api.CodeConflict, "another dump is being imported into %s; try again when that has ended",
 			record.Name()).Because(api.ReasonBusy)
 	}
 	defer r.adding.Delete(record.ID)
 
-	e, undo := engines.Of(record.Resource), ""
-	if e.Dump.StopsHalfway {
-		if undo, err = r.wayBack(ctx, record, author); err != nil {
-			return fmt.Errorf("%w; nothing was imported", err)
-		}
+	undo, err := r.wayBack(ctx, record, author)
+	if err != nil {
+		return "", fmt.Errorf("%w; nothing was imported", err)
 	}
+	return undo, r.add(ctx, record, u, undo)
+}
+
+// add runs the script that loads a dump into the live database.
+func (r *Runner) add(ctx context.Context, record *api.VolumeRecord, u *upload, undo string) error {
+	e := engines.Of(record.Resource)
 	p, err := r.awaitImportable(ctx, record)
 	if err != nil {
 		return fmt.Errorf("%w; nothing was imported", err)
@@ -57,12 +62,8 @@ func addError(record *api.VolumeRecord, undo string, err error) error {
 	if exit, ok := errors.AsType[*helper.ExitError](err); ok && exit.Code != killed { // it says what it has left
 		return api.Errorf(api.CodeInvalid, "the import into %s failed: %s", record.Name(), exit)
 	}
-	next := "check its data before you import the dump again"
-	if undo != "" {
-		next = "to go back to the data from before the import, run: " + undo
-	}
-	return api.Errorf(api.CodeConflict, "the import into %s was interrupted: %v; %s", record.Name(), err, next).
-		Because(api.ReasonInterrupted)
+	return api.Errorf(api.CodeConflict, "the import into %s was interrupted: %v; check its data, and to go back to "+
+		"the data from before the import, run: %s", record.Name(), err, undo).Because(api.ReasonInterrupted)
 }
 
 // awaitImportable waits while a database restarts, and returns its primary if a dump may be added to it now.
@@ -106,7 +107,7 @@ func (r *Runner) wayBack(ctx context.Context, record *api.VolumeRecord, author s
 	return restore + string(id), nil
 }
 
-// archiveLagMax is how far the archive of a binary log may be behind while it works. It is read every few seconds.
+// archiveLagMax is how far an archive may be behind while it works. A binary log is read every few seconds.
 const archiveLagMax = 10 * time.Second
 
 // archiveKeepsUp reports whether the archive of a database can restore its current data, and is about to reach a time.

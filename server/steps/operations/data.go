@@ -90,6 +90,11 @@ func restoring(v *state.View, op api.Operation, parts []*api.VolumeRecord, saved
 	op.Steps = dataSteps
 	if saved == api.BackupRunning {
 		op.Step, op.Doing = 1, "backing up the data that it replaces"
+		if other := v.BackupsRunning(op.App); state.CourseOf(parts[0]).Deferred && len(other) > 0 {
+			return going(op, &api.Blocker{
+				Kind: api.OpBackup, ID: api.OperationID(other[0]), Text: fmt.Sprintf("backup %s has not ended", other[0]),
+			})
+		}
 		return going(op, nil)
 	}
 	op.Step, op.Doing = 2, "loading the backup"

@@ -169,7 +169,6 @@ func TestReleasesGoInBatches(t *testing.T) {
 }
 
 func TestOperatorsSayWhichReleasesAreKept(t *testing.T) {
-	const day = 24 * time.Hour
 	for keep, want := range map[steps.ReleaseLimits]int{
 		{}: 11, {Count: 5}: 5, {Age: 6*day + time.Hour}: 7, {Count: 5, Age: 6 * day}: 5, {Age: time.Hour}: ReleasesMin,
 	} {

@@ -50,5 +50,8 @@ import() {
 		restore "$@" --nsTo 'slipway-import.$collection$'
 		undo
 	fi
-	restore "$@" --nsTo 'app.$collection$' --drop
+	(restore "$@" --nsTo 'app.$collection$' --drop) && return
+	failure=$?
+	test -z "${way_back-}" || echo "some collections may have been replaced; to go back to the data from before the import, run: $way_back" >&2
+	exit $failure
 }

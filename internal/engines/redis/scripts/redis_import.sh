@@ -66,7 +66,7 @@ until cursor == "0"
 return "moved"'
 partly() {
 	test -z "${disposable-}" || fail "$1"
-	fail "$1; some keys may have been imported: solve this, and import the dump again"
+	fail "$1; some keys may have been imported: solve this, and import the dump again${way_back:+; to go back to the data from before the import, run: $way_back}"
 }
 for db in $(printf '%s\n' "$info" | sed -n 's/^db\([0-9]*\):.*/\1/p'); do
 	said=$(printf %s "$REDISCLI_AUTH" | second -x eval "$move" 0 "$db" "$(setting port)" 2>&1)
