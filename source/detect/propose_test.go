@@ -372,7 +372,7 @@ Dockerfile FROM node:20-bullseye\nRUN apt-get install -y cron\nCOPY . .\nEXPOSE 
 }
 
 func TestAWorkerSeesTheDataOfWeb(t *testing.T) {
-	a := apps(t)["a worker of a Procfile shares the volumes of web, which keep their names"]
+	a := apps(t)["data/a worker of a Procfile shares the volumes of web, which keep their names"]
 	p, err := Look(a.files, a.options)
 	if err != nil {
 		t.Fatal(err)

@@ -75,10 +75,11 @@ func giveTo(user string, dirs []string) string {
 // from the source. A volume keeps its name, and so the data that web has in it.
 func (l *detector) shareVolumes() {
 	web := &l.Services[0]
+	// If another platform's file says which service has which disk, that holds, unless the framework needs more.
+	needed := len(l.workers) > 0 || l.sqlite
 	var sharers []*Service
 	for i := range l.Services[1:] {
-		// A service that has disks of its own on another platform keeps to them, unless its framework needs those of web.
-		if s := &l.Services[i+1]; s.Image == "" && (len(s.Volumes) == 0 || len(l.workers) > 0 || l.sqlite) {
+		if s := &l.Services[i+1]; s.Image == "" && (needed || len(s.Volumes) == 0) {
 			sharers = append(sharers, s)
 		}
 	}
@@ -86,6 +87,9 @@ func (l *detector) shareVolumes() {
 		return
 	}
 	for i, v := range web.Volumes {
+		if !needed && slices.ContainsFunc(l.platforms, func(e *elsewhere) bool { return slices.Contains(e.volumes, v) }) {
+			continue
+		}
 		if !strings.Contains(v, ":") {
 			v = volumename.OfPath(v) + ":" + v
 		}
