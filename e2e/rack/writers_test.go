@@ -93,5 +93,6 @@ func anUnusedVolumeCostsNothing(t *testing.T, r *rack) {
 	if out := r.Must("scale", "--json", "-a", app); strings.Contains(out, "/var/lib/postgresql") {
 		t.Errorf("two copies are still tied to the volume:\n%s", out)
 	}
+	contains(t, "status", r.Must("status", "-a", app), "Nothing is wrong")
 	r.Must("apps", "delete", app, "--yes")
 }

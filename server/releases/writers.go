@@ -43,8 +43,8 @@ func CheckScaledWriters(v *state.View, a *api.App, next api.Service) error {
 
 func checkWritersOf(v *state.View, s api.Service, spec *api.ServiceSpec) error {
 	volume, contested := s.ContestedVolume(spec)
-	if !contested || v.Format() < state.FormatV07 && HasSeveralWriters(v, s.Key) {
-		return nil // until the upgrade is finished, the rack cannot record which services share already
+	if !contested || sharesUnrecorded(v, s.Key) {
+		return nil
 	}
 	copies, otherwise := fmt.Sprintf("%d copies", s.MostCopies(spec)), "keep to one copy"
 	rolling := *spec
@@ -58,6 +58,14 @@ func checkWritersOf(v *state.View, s api.Service, spec *api.ServiceSpec) error {
 		"nothing was changed, because %s of service %s would write to the same volume at %s, which corrupts a database; "+
 			"if they can share it, as with uploaded files, run: slipway scale %[2]s --share-volumes -a %[4]s; otherwise %s",
 		copies, spec.Name, volume.Path, s.Key.App, otherwise)
+}
+
+// sharesUnrecorded reports whether a service, or that of a clone's origin, will get the permission when the upgrade of
+// the rack is finished. Until then, the rack cannot record it.
+func sharesUnrecorded(v *state.View, key api.ServiceKey) bool {
+	a, ok := v.App(key.App)
+	return ok && v.Format() < state.FormatV07 &&
+		(HasSeveralWriters(v, key) || HasSeveralWriters(v, api.ServiceKey{App: a.Origin, Service: key.Service}))
 }
 
 // scratchMount names the kind of mount that declines a VOLUME, in the words of the service's source.
