@@ -163,7 +163,7 @@ func TestARemovedFileSystemStaysForTwoDays(t *testing.T) {
 		r.must(r.SetAWS(r.ctx, at, awsfake.SecretKey))
 		with := atAWS("files: {type: efs}")
 		remove := func() {
-			succeeded(r, r.deploy("shop", manifest(1, "")))
+			succeeded(r, r.deployAnyway("shop", manifest(1, "")))
 			r.must(nil, r.DeleteResource(r.ctx, "shop", "files"))
 		}
 		succeeded(r, r.deploy("shop", with))
