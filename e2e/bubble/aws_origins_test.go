@@ -132,7 +132,7 @@ func TestRefusedDeletions(t *testing.T) {
 		if changes := r.cloud.Changes(); len(changes) > 0 {
 			t.Errorf("AWS got %q", changes)
 		}
-		succeeded(r, r.deploy("shop", atAWS("files: {type: s3}")))
+		succeeded(r, r.deployAnyway("shop", atAWS("files: {type: s3}")))
 		r.mentions("back in the manifest", r.variable("shop", "FILES_URL"), url)
 		r.must(nil, r.DeleteWithoutSnapshot(r.ctx, "shop", "db"))
 		time.Sleep(10 * time.Minute) // virtual

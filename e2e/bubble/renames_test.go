@@ -47,7 +47,7 @@ func TestRenamesKeepTheData(t *testing.T) {
 		first := r.deploy("shop", beforeRenames)
 		succeeded(r, first)
 		now := func() string {
-			return r.dataInUse() + r.variable("shop", "DATABASE_URL") + string(r.newest("shop", "resource-database").ID)
+			return r.dataInUse() + r.variable("shop", "DATABASE_URL") + string(r.databaseProcess())
 		}
 		want := now()
 		unchanged := func(after string) {

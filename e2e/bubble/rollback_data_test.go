@@ -10,10 +10,20 @@ import (
 
 const withoutData = "services:\n  web: {image: app, port: 3000, environment: ['*', CODE=old]}\n"
 
+// databaseProcess returns the server of the only resource of the app shop.
+func (r *rack) databaseProcess() api.ProcessID {
+	r.t.Helper()
+	all, err := r.Resources(r.ctx, "shop")
+	if err != nil || len(all) != 1 || all[0].Process == "" {
+		r.t.Fatalf("the resources are %+v, %v", all, err)
+	}
+	return all[0].Process
+}
+
 // keepsItsData records which data the app shop uses, and returns a check that it still does.
 func (r *rack) keepsItsData() func(after string) {
 	now := func() string {
-		return r.dataInUse() + r.variable("shop", "DATABASE_URL") + string(r.newest("shop", "resource-database").ID)
+		return r.dataInUse() + r.variable("shop", "DATABASE_URL") + string(r.databaseProcess())
 	}
 	want := now()
 	return func(after string) {

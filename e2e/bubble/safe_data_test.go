@@ -170,7 +170,7 @@ func TestARemovedFileSystemStaysForTwoDays(t *testing.T) {
 		url := r.variable("shop", "FILES_URL")
 		remove()
 		wait(20 * time.Minute)
-		succeeded(r, r.deploy("shop", with))
+		succeeded(r, r.deployAnyway("shop", with))
 		if now := r.variable("shop", "FILES_URL"); now != url || !strings.HasPrefix(url, "nfs://") {
 			t.Fatalf("the app had %s, and gets %s", url, now)
 		}

@@ -48,7 +48,8 @@ func WithData(earlier, current string, data Data) (string, error) {
 		if d, err = read(earlier); err != nil {
 			return "", err
 		}
-		if d.addData(now, data); d.err == nil {
+		d.addData(now, data)
+		if d.err == nil {
 			return d.write()
 		}
 	}
