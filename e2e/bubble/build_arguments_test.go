@@ -167,8 +167,9 @@ func TestAPromotionBuildsWithTheArgumentsOfItsApp(t *testing.T) {
 		k.refusesLine("slipway promote --from shop -a production", "already")
 
 		k.types("slipway env set HOST=staging --promote -a shop")
+		k.types("slipway env set API=next -a production")
 		k.types("slipway promote --from shop -a production", "build argument API", "build argument SITE")
-		k.serves("production", "live", "shop", 4)
+		k.serves("production", "next", "shop", 4)
 		k.serves("shop", "old", "staging", 4)
 
 		k.types("slipway apps clone shop --name copy --env API=copied")

@@ -65,9 +65,13 @@ func (rn *Runner) findRebuild(
 		if staging, ok := v.Staging(a); ok {
 			from = staging.Name
 		}
+		command := "deploy"
+		if _, err := v.Connected(from); err == nil {
+			command = "git deploy"
+		}
 		return nil, api.Errorf(api.CodeConflict, "app %s was not deployed: its images were built with other values of %s, "+
-			"and the rack no longer has their source to build them again; deploy the source: slipway deploy -a %s",
-			a.Name, strings.Join(changed, ", "), from)
+			"and the rack no longer has their source to build them again; deploy the source: slipway %s -a %s",
+			a.Name, strings.Join(changed, ", "), command, from)
 	}
 	b = releases.WithKeptData(v, a, b)
 	return &rebuild{changed: changed, source: source, recipe: recipe, old: b, release: r}, nil

@@ -135,7 +135,8 @@ func (mk *Maker) BuilderEnv(r *api.Release) (map[string]string, error) {
 	}
 	env := maps.Clone(secrets.Env)
 	for name, value := range secrets.Replaced {
-		if delete(env, name); value != nil {
+		delete(env, name)
+		if value != nil {
 			env[name] = *value
 		}
 	}
