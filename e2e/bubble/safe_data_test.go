@@ -85,6 +85,7 @@ func (r *rack) byNode() map[string]api.VolumeStatus {
 // TestPerNodeVolumesAreBackedUp: each backup goes back to its own node, or to the node that replaces it.
 func TestPerNodeVolumesAreBackedUp(t *testing.T) {
 	inBubble(t, []string{"n1", "n2", "n3"}, func(r *rack) {
+		m := newMachine(r, "n4") // it joins later, but only machines that exist get the images of a build
 		succeeded(r, r.deploy("shop", "services:\n  web:\n    image: app\n    agent: true\n"+volume))
 		writeAll := func(text string) {
 			for node, v := range r.byNode() {
@@ -105,6 +106,7 @@ func TestPerNodeVolumesAreBackedUp(t *testing.T) {
 		r.machines["n2"].powerOff()
 		wait(10 * time.Minute)
 		r.types("slipway status -a shop", "Nothing is wrong")
+		r.types("slipway backups create -a shop", "volumes of web (n2)") // which it leaves out
 		r.must(nil, r.RemoveNode(r.ctx, "n2"))
 		r.types("slipway backups restore --all whole -a shop --yes")
 		r.reads(r.byNode()["n1"], "a", "third on n1")
@@ -112,7 +114,6 @@ func TestPerNodeVolumesAreBackedUp(t *testing.T) {
 		_, err := r.restoreVolume("shop", client.RestoreRequest{Volume: lost.ID})
 		says(t, err, "add a node")
 
-		m := newMachine(r, "n4")
 		m.startAgent()
 		defer m.shutDown()
 		r.await("the volume on the new node", time.Minute, func() bool { return r.byNode()["n4"].ID == lost.ID })

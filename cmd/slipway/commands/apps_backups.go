@@ -81,6 +81,7 @@ func partsLine(b *api.AppBackup) string {
 		}
 		parts = append(parts, text)
 	}
+	parts = slices.Compact(parts) // a service has a part for each copy with its own volumes
 	if lacks := b.Parts - len(b.Members); lacks > 0 {
 		parts = append(parts, shell.Count(lacks, "deleted part"))
 	}
@@ -103,8 +104,13 @@ func (s CLI) noteLeftOut(ctx context.Context, rack *client.Client, app api.AppNa
 	}
 	records, _ := rack.VolumeRecords(ctx, app)
 	for _, r := range records {
-		if !r.Serves() && len(r.Current.Used) > 0 && !has(r.Service) {
+		isPart := slices.ContainsFunc(b.Members, func(p api.BackupPart) bool { return p.Volume == r.ID })
+		switch {
+		case r.Serves() || len(r.Current.Used) == 0:
+		case !has(r.Service):
 			names = append(names, "volumes of "+string(r.Service))
+		case r.PerNode && !isPart: // its node was away, or has joined since
+			names = append(names, "volumes of "+ownerOf(&r))
 		}
 	}
 	if len(names) > 0 {
