@@ -51,6 +51,7 @@ const (
 	PlanCreate   PlanAction = "create"   // it starts empty
 	PlanDetach   PlanAction = "detach"   // it is kept, but no service uses it any more
 	PlanUnmount  PlanAction = "unmount"  // a service stops writing to it, and others keep it
+	PlanDiscard  PlanAction = "discard"  // no volume keeps it; PlanRemove if that was accepted before
 	PlanReattach PlanAction = "reattach" // detached data is used again
 	PlanCarry    PlanAction = "carry"    // it is carried over to a new name
 )
@@ -122,6 +123,9 @@ func (d PlannedData) SameData(other PlannedData) bool {
 // Detached returns the data that goes out of use. p may be nil.
 func (p *DeploymentPlan) Detached() []PlannedData { return p.dataWith(PlanDetach) }
 
+// Discarded returns the files outside of volumes that are discarded for the first time. p may be nil.
+func (p *DeploymentPlan) Discarded() []PlannedData { return p.dataWith(PlanDiscard) }
+
 func (p *DeploymentPlan) dataWith(action PlanAction) []PlannedData {
 	if p == nil {
 		return nil
@@ -129,9 +133,9 @@ func (p *DeploymentPlan) dataWith(action PlanAction) []PlannedData {
 	return slices.DeleteFunc(slices.Clone(p.Data), func(d PlannedData) bool { return d.Action != action })
 }
 
-// Destructive reports whether the plan needs consent: it detaches or unmounts data, removes the last public service,
-// drops a cron job or another change that nobody has removed, runs a guessed hook on a live app for the first time, or
-// runs a migration that a rehearsal has found unsafe. p may be nil.
+// Destructive reports whether the plan needs consent: it detaches, unmounts or discards data, removes the last public
+// service, drops a cron job or another change that nobody has removed, runs a guessed hook on a live app for the first
+// time, or runs a migration that a rehearsal has found unsafe. p may be nil.
 func (p *DeploymentPlan) Destructive() bool { return p.Losses() != "" }
 
 // Losses describes why a plan is destructive, in words that follow "this deployment"; "" if it is not.
@@ -148,6 +152,9 @@ func (p *DeploymentPlan) Losses() string {
 	}
 	for _, d := range p.dataWith(PlanUnmount) {
 		parts = append(parts, "unmounts "+d.Name)
+	}
+	for _, d := range p.Discarded() {
+		parts = append(parts, "discards "+d.Name+", which no volume keeps")
 	}
 	if len(p.Offline) > 0 {
 		parts = append(parts, "removes the app's last public service ("+joinServices(p.Offline)+")")
@@ -203,6 +210,9 @@ func (p *DeploymentPlan) Consent() Consent {
 	}
 	for _, d := range p.dataWith(PlanUnmount) {
 		losses = append(losses, fmt.Sprintf("unmount %q", d.Name))
+	}
+	for _, d := range p.Discarded() {
+		losses = append(losses, fmt.Sprintf("discard %q", d.Name))
 	}
 	for _, name := range p.Offline {
 		losses = append(losses, string(name))
@@ -327,6 +337,8 @@ func (d PlannedData) detail() string {
 		return strings.TrimSuffix("its data is kept, but no longer used; "+d.Advice, "; ")
 	case PlanUnmount:
 		return "other services keep it"
+	case PlanDiscard, PlanRemove:
+		return strings.TrimSuffix("no volume keeps it. "+d.Advice, ". ")
 	case PlanReattach:
 		return "uses the data that it had before"
 	case PlanCarry:

@@ -9,7 +9,7 @@ import (
 // planTones has the actions that add something or have a cost. All others are routine, and have the tone "info".
 var planTones = map[api.PlanAction]string{
 	api.PlanStart: "ok", api.PlanCreate: "ok", api.PlanStop: "warn", api.PlanRemove: "warn", api.PlanDetach: "bad",
-	api.PlanAdd: "ok", api.PlanDowntime: "warn", api.PlanNote: "warn", api.PlanUnmount: "bad",
+	api.PlanAdd: "ok", api.PlanDowntime: "warn", api.PlanNote: "warn", api.PlanUnmount: "bad", api.PlanDiscard: "bad",
 }
 
 // shownPlan is the plan of a deployment or a proposal on a page.

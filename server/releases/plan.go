@@ -67,6 +67,9 @@ func Plan(v *state.View, next Candidate) *api.DeploymentPlan {
 		if LastLive(v, active.App, next.Release.Build) == nil {
 			plan.Dropped = next.build(v).Dropped
 		}
+		if a, _ := v.App(active.App); !ReturnsToBuild(v, a, next.Release.Build) {
+			plan.Data = append(plan.Data, planStrays(v, plan, next)...)
+		}
 	}
 	return plan
 }

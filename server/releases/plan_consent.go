@@ -71,6 +71,9 @@ func effectOnData(plan *api.DeploymentPlan) string {
 	if len(plan.Breaks) > 0 {
 		return "the app may fail until the new release is ready, and a rollback does not undo the migration"
 	}
+	if len(plan.Discarded()) > 0 {
+		return "the node keeps such files for only a day"
+	}
 	return "no data is deleted"
 }
 
@@ -85,6 +88,11 @@ func advice(v *state.View, plan *api.DeploymentPlan, next Candidate) []string {
 	case lacksSomething && ok && (Candidate{Release: from}).build(v).Held && !build.Held:
 		all = append(all, "the manifest in the source replaces the one that the rack holds; to start from that one, "+
 			"move yours aside and run: slipway init -a "+string(from.App))
+	}
+	for _, d := range plan.Discarded() {
+		if d.Advice != "" && !slices.Contains(all, d.Advice) {
+			all = append(all, d.Advice)
+		}
 	}
 	if len(plan.UntriedHooks()) > 0 {
 		all = append(all, "to choose the command yourself, or none, run slipway init and edit the hook in slipway.yml")

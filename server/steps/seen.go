@@ -53,7 +53,7 @@ func StrayAdvice(app api.AppName, spec *api.ServiceSpec, strays []api.Stray, hel
 	if !held {
 		return api.StrayAdvice(spec, strays)
 	}
-	var commands, moves []string
+	var paths, moves []string
 	for _, s := range strays {
 		if _, _, kept := spec.VolumeAt(s.Path); kept {
 			continue
@@ -62,14 +62,15 @@ func StrayAdvice(app api.AppName, spec *api.ServiceSpec, strays []api.Stray, hel
 			moves = append(moves, "Let the app open "+path.Join(api.StrayHome, path.Base(s.Path))+". ")
 		}
 		if _, _, kept := spec.VolumeAt(s.Home()); !kept {
-			commands = append(commands, fmt.Sprintf("slipway volumes add %s --service %s -a %s", word(s.Home()), spec.Name, app))
+			paths = append(paths, word(s.Home()))
 		}
 	}
-	if len(commands) == 0 {
+	if len(paths) == 0 {
 		return ""
 	}
-	slices.Sort(commands)
-	return strings.Join(moves, "") + "To add a volume, run: " + strings.Join(slices.Compact(commands), "; ")
+	slices.Sort(paths)
+	return fmt.Sprintf("%sTo add a volume, run: slipway volumes add %s --service %s -a %s", strings.Join(moves, ""),
+		strings.Join(slices.Compact(paths), " "), spec.Name, app)
 }
 
 var plainPath = pattern.New(`^[\w/.-]+$`)

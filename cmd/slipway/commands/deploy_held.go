@@ -134,8 +134,8 @@ func (s CLI) changeManifest(
 	return s.AfterBuild(ctx, rack, app, b, p)
 }
 
-// changeCommand returns a command that makes one change to the manifest of an app.
-func (s CLI) changeCommand(v shell.Command, change func(args []string) api.ManifestChange) *cobra.Command {
+// changeCommand returns a command that changes the manifest of an app once for each of its arguments.
+func (s CLI) changeCommand(v shell.Command, change func(arg string) api.ManifestChange) *cobra.Command {
 	p := PromoteFlags{}
 	v.Long += "\n\n" +
 		"If the rack stores the app's manifest, as it does for an app without a manifest\n" +
@@ -143,7 +143,11 @@ func (s CLI) changeCommand(v shell.Command, change func(args []string) api.Manif
 		"If the manifest is in your source, the command changes nothing: it prints the\n" +
 		"lines for you to add, and exits with code 3."
 	v.Run = s.OnApp(func(ctx context.Context, c shell.Call) error {
-		return s.changeManifest(ctx, c.Rack, c.App, p, change(c.Args))
+		var changes []api.ManifestChange
+		for _, arg := range c.Args {
+			changes = append(changes, change(arg))
+		}
+		return s.changeManifest(ctx, c.Rack, c.App, p, changes...)
 	})
 	c := s.NewCommand(v)
 	c.Flags().BoolVarP(&p.Wait, "wait", "w", true, "wait for the deployment to finish")
@@ -164,8 +168,8 @@ func (s CLI) addResourceCommand() *cobra.Command {
 			"DATABASE_URL or REDIS_URL.\n\n" +
 			resourceTypesHelp(),
 		Example: "  slipway resources add postgres\n  slipway resources add redis --name cache",
-	}, func(args []string) api.ManifestChange {
-		return api.ManifestChange{Kind: api.AddResource, Type: args[0], Name: api.ResourceName(name)}
+	}, func(kind string) api.ManifestChange {
+		return api.ManifestChange{Kind: api.AddResource, Type: kind, Name: api.ResourceName(name)}
 	})
 	c.Flags().StringVarP(&name, "name", "n", "",
 		"name of the resource (default: database for SQL, files for a bucket, mail for a mailbox, else the type)")
@@ -175,7 +179,7 @@ func (s CLI) addResourceCommand() *cobra.Command {
 func (s CLI) addVolumeCommand() *cobra.Command {
 	service := ""
 	c := s.changeCommand(shell.Command{
-		Use: "add PATH", Short: "Add a volume", Args: shell.Between(1, 1),
+		Use: "add PATH...", Short: "Add a volume", Args: shell.Between(1, api.StraysMax),
 		Long: "Add a volume, so that the files that a service writes to PATH survive\n" +
 			"deployments and restarts. If another service already has a volume at PATH, the\n" +
 			"two share it, and its files are kept.\n\n" +
@@ -183,8 +187,8 @@ func (s CLI) addVolumeCommand() *cobra.Command {
 			"The image's own files at PATH are copied only once: later deployments do not\n" +
 			"update them.",
 		Example: "  slipway volumes add /app/uploads\n  slipway volumes add /app/uploads --service worker",
-	}, func(args []string) api.ManifestChange {
-		return api.ManifestChange{Kind: api.AddVolume, Service: api.ServiceName(service), Path: args[0]}
+	}, func(path string) api.ManifestChange {
+		return api.ManifestChange{Kind: api.AddVolume, Service: api.ServiceName(service), Path: path}
 	})
 	c.Flags().StringVarP(&service, "service", "s", "", "service to add the volume to (default: the first service)")
 	return c
