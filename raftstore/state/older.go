@@ -284,3 +284,6 @@ func (o older) onlyDataLocksProtectCopies() bool { return o < FormatV07 }
 
 // A restore of a database or of whole volumes goes ahead even if the backup that was to precede it cannot be made.
 func (o older) restoresGoAheadUnsaved() bool { return o < FormatV07 }
+
+// The strays of an ended copy stay on record after a new volume has taken them.
+func (o older) takenStraysStay() bool { return o < FormatV07 }

@@ -310,6 +310,9 @@ func (c *change) noteVolumes(before *api.ProcessStatus, p *api.Process) {
 			c.event("volume.found", r.App, r.Name(), "on node "+g.NodeName)
 		}
 		g.Missing, r.PerNode = time.Time{}, spec.Agent
+		if before.Started.IsZero() && !c.older().takenStraysStay() {
+			c.forgetTakenStrays(p, spec, g.Used)
+		}
 		if healthy || spec.Database() == "" {
 			g.Used, r.Shared = withVolumes(g.Used, spec, r.Slot), union(r.Shared, spec.SharedVolumes())
 		}

@@ -3,6 +3,7 @@ package state
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"slipway/api"
 )
@@ -185,4 +186,33 @@ func (v *View) HeirNode(d Donor, release api.ReleaseID) api.NodeID {
 		}
 	}
 	return v.HandoverNode(api.ServiceKey{App: d.App, Service: d.Heir.Name}, release, slot)
+}
+
+// HandoverLevel is the level of the first agents that move the files of an old copy into a new volume.
+const HandoverLevel api.Level = 16
+
+// forgetTakenStrays is for a process that has just started. If a new volume of it has taken the strays of a copy that
+// ended earlier, as in a stopped app, nobody should be told to restore them. Only the first donor's files are certain
+// to be in the volume. used are the volumes that are not new.
+func (c *change) forgetTakenStrays(p *api.Process, spec *api.ServiceSpec, used []string) {
+	fresh := slices.DeleteFunc(KeptVolumes(spec, volumeSlot(spec, p.Slot)), func(dir string) bool {
+		return slices.Contains(used, dir)
+	})
+	if n, ok := c.Node(p.Node); len(fresh) == 0 || !ok || agentLevel(n) < HandoverLevel {
+		return
+	}
+	for _, d := range c.Donors(p.Release, spec.Home()) {
+		i := slices.Index(fresh, d.Volume.Directory(d.Slot))
+		if i < 0 || d.Node != p.Node || d.Live() {
+			continue
+		}
+		fresh = slices.Delete(fresh, i, i+1)
+		if known := c.Seen(d.Process); known != nil {
+			seen := *known
+			seen.Strays = slices.DeleteFunc(slices.Clone(seen.Strays), func(s api.Stray) bool {
+				return s.Lost == "" && strings.HasPrefix(s.Path+"/", d.Volume.Path+"/")
+			})
+			c.noteSeen(d.Process, &seen)
+		}
+	}
 }

@@ -8,9 +8,6 @@ import (
 	"slipway/raftstore/state"
 )
 
-// handoverLevel is the level of the first agents that move the files of an old copy into a new volume.
-const handoverLevel api.Level = 16
-
 // LiveDonors returns the copies that must end before a process of a service mounts its volumes, because these volumes
 // get their files.
 func LiveDonors(v *state.View, release api.ReleaseID, spec *api.ServiceSpec) []state.Donor {
@@ -46,7 +43,7 @@ func NoHandover(v *state.View, svc *api.Service, spec *api.ServiceSpec, release 
 		switch node := v.HeirNode(d, release); {
 		case node != "" && node != n.ID:
 			continue
-		case api.ParseLevel(n.Attributes[api.AttributeLevel]) < handoverLevel:
+		case api.ParseLevel(n.Attributes[api.AttributeLevel]) < state.HandoverLevel:
 			why = "runs a version of Slipway that cannot move them; upgrade the node"
 		case !v.SuitsSharers(n, release, spec):
 			why = "does not match the new pool or constraints; add the volume in a deployment of its own first"
