@@ -121,7 +121,8 @@ func (l Layer) resolve(at string) string {
 			done = next
 			continue
 		}
-		if links++; path.IsAbs(target) {
+		links++
+		if path.IsAbs(target) {
 			done = "/"
 		}
 		todo = append(strings.Split(target, "/"), todo...)

@@ -159,7 +159,8 @@ func (f Files) open() (all []*os.Root, err error) {
 	}
 	for _, top := range tops {
 		dir, failed := openDir(top, f.Path)
-		if err = errors.Join(err, failed); dir != nil {
+		err = errors.Join(err, failed)
+		if dir != nil {
 			all = append(all, dir)
 		}
 	}
