@@ -62,8 +62,8 @@ type Holder struct {
 
 // IsZero reports whether nothing was noticed. s may be nil.
 func (s *Seen) IsZero() bool {
-	return s == nil || !s.NotHTTP && s.Web == 0 && len(s.Strays)+len(s.Conflicts) == 0 && s.Crowd == nil && s.Full == nil &&
-		s.Inherited == ""
+	return s == nil || !s.NotHTTP && s.Web == 0 && len(s.Strays)+len(s.Conflicts) == 0 && s.Crowd == nil &&
+		s.Full == nil && s.Inherited == ""
 }
 
 // AllStrays returns the strays. s may be nil.

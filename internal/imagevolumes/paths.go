@@ -28,7 +28,8 @@ const OwnLabel = "slipway.volumes"
 
 // IsOwn reports whether the labels of an image say that the app's own Dockerfile has declared a path.
 func IsOwn(labels map[string]string, dir string) bool {
-	return slices.ContainsFunc(strings.Split(labels[OwnLabel], ":"), func(own string) bool { return path.Clean(own) == dir })
+	paths := strings.Split(labels[OwnLabel], ":")
+	return slices.ContainsFunc(paths, func(own string) bool { return path.Clean(own) == dir })
 }
 
 // pathMax limits the bytes of a path.

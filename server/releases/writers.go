@@ -52,7 +52,8 @@ func checkWritersOf(v *state.View, s api.Service, spec *api.ServiceSpec) error {
 		copies, otherwise = "the old and the new copy", "deploy without a canary or blue-green"
 	}
 	if volume.FromImage {
-		otherwise += fmt.Sprintf(", or, if the files in this VOLUME of the image may be lost, mount %s there", scratchMount(spec))
+		otherwise += fmt.Sprintf(", or, if the files in this VOLUME of the image may be lost, mount %s there",
+			scratchMount(spec))
 	}
 	return api.Errorf(api.CodeConflict,
 		"nothing was changed, because %s of service %s would write to the same volume at %s, which corrupts a database; "+
