@@ -48,7 +48,8 @@ func checkWritersOf(v *state.View, s api.Service, spec *api.ServiceSpec) error {
 	}
 	copies, otherwise := fmt.Sprintf("%d copies", s.MostCopies(spec)), "keep to one copy"
 	rolling := *spec
-	if rolling.Canary = nil; s.MostCopies(&rolling) < 2 {
+	rolling.Canary = nil
+	if s.MostCopies(&rolling) < 2 {
 		copies, otherwise = "the old and the new copy", "deploy without a canary or blue-green"
 	}
 	if volume.FromImage {
