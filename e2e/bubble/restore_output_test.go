@@ -120,7 +120,10 @@ func TestAnUndoAsksTheNodeFirst(t *testing.T) {
 		r.mentions("the undo", err, "does not answer; nothing was changed")
 		r.readyOn(2)
 		home.powerOn()
-		r.nightFor(time.Minute)
+		r.await("the node", 5*time.Minute, func() bool {
+			nodes, err := r.Nodes(r.ctx)
+			return err == nil && nodes[0].Eligible() && nodes[1].Eligible()
+		})
 		r.types("slipway backups undo web --generation 1 --yes -a shop", "Reverting web... OK", "Waiting for web... OK")
 	})
 }

@@ -22,11 +22,13 @@ type (
 		// Automatic is as in api.Course. Such a restore comes into use only while the old data is still lost.
 		Automatic bool `json:",omitzero" since:"14"`
 	}
-	// BackUpForRestore begins the backup of a restore that is Deferred. Parts is as in BeginOwnedRestore.
+	// BackUpForRestore begins the backup that a restore still needs; see OwesBackup. Parts is as in BeginOwnedRestore.
+	// Again is the ID for a backup that takes the place of an interrupted one.
 	BackUpForRestore struct {
 		App       api.AppName
 		Operation api.OperationID
 		Parts     []api.BackupID
+		Again     api.BackupID
 	}
 	// RetryRestore throws away what another leader has loaded into a directory. Suffix is as in GiveUpVolume.
 	RetryRestore struct {
@@ -92,10 +94,13 @@ func (cmd BeginOwnedRestore) apply(c *change) *api.Error {
 
 func (cmd BackUpForRestore) apply(c *change) *api.Error {
 	parts := c.PartsOf(cmd.App, cmd.Operation)
-	if len(parts) == 0 || !parts[0].Restoring() || !CourseOf(parts[0]).Deferred {
+	if len(parts) == 0 || !c.OwesBackup(parts[0]) {
 		return api.Errorf(api.CodeConflict, "restore %s does not wait for its backup", cmd.Operation)
 	}
 	first, course := parts[0].Restore, *parts[0].Restore.Course
+	if !course.Deferred {
+		course.Before, course.Retries = cmd.Again, course.Retries-1
+	}
 	begin := BeginOwnedRestore{Save: course.Before, Parts: cmd.Parts}
 	if first.Set != "" {
 		begin.Whole = &BeginAppRestore{}
@@ -113,6 +118,24 @@ func (cmd BackUpForRestore) apply(c *change) *api.Error {
 		c.saveVolume(r)
 	}
 	return nil
+}
+
+// OwesBackup reports whether a restore has yet to begin the backup that precedes it: another backup was running, or a
+// change of leader has interrupted its own.
+func (v *View) OwesBackup(r *api.VolumeRecord) bool {
+	if !r.Restoring() || r.Restore.Kind() != api.OpRestore || replacesPath(r) || r.Restore.Filled {
+		return false
+	}
+	course := CourseOf(r)
+	if course.Deferred || course.Before == "" || course.Retries == 0 {
+		return course.Deferred
+	}
+	interrupted := func(b api.VolumeBackup) bool { // a new leader resumes the backup of a database by itself
+		own := b.ID == course.Before || b.Set != nil && b.Set.ID == course.Before
+		return own && !b.Status.Kept() && b.Reason == api.ReasonInterrupted
+	}
+	return v.needsBackupFirst(v.PartsOf(r.App, RestoreID(r))) && slices.ContainsFunc(v.Volumes(r.App),
+		func(other *api.VolumeRecord) bool { return slices.ContainsFunc(other.Backups, interrupted) })
 }
 
 func replacesPath(r *api.VolumeRecord) bool {
@@ -183,7 +206,7 @@ func (v *View) Saved(r *api.VolumeRecord) (status api.BackupStatus, message stri
 		return "", ""
 	}
 	switch course := r.Restore.Course; {
-	case course.Deferred && r.Restoring():
+	case v.OwesBackup(r):
 		return api.BackupRunning, ""
 	case course.Deferred:
 		return "", ""
