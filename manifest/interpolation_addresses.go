@@ -37,7 +37,7 @@ func (l *loader) withAddresses(variable, value string) string {
 			w := l.Warn(at.n, "service %s: the address in %s is not filled in, because it names no service with a URL",
 				tree.Short(l.values.service), tree.Short(variable))
 			w.Hint("write ${SERVICE_URL_NAME}, where NAME is a service that has one")
-			w.Lost = true
+			w.Refuse()
 		}
 		return reference
 	})

@@ -49,8 +49,8 @@ OWN=${SERVICE_HOST}
 	}
 	first.Env["SITE"] = "${SERVICE_URL_NONE}"
 	m, err := manifest.Load(first.Manifest, manifest.Options{Env: first.Env})
-	if err != nil || len(m.Lost()) == 0 {
-		t.Errorf("no warning about an address that does not exist: %v", err)
+	if err != nil || m.CheckSlips() == nil {
+		t.Errorf("an address that does not exist must load, and refuse a new build: %v", err)
 	}
 }
 

@@ -113,7 +113,8 @@ func (c *converter) noteService(at place, s types.ServiceConfig, why error) {
 	} else if slices.ContainsFunc(s.Volumes, func(v types.ServiceVolumeConfig) bool { return !v.ReadOnly }) {
 		c.note(at, text+"its volumes are backed up as files, not as dumps", s.Name, why)
 	} else {
-		c.warn(at, text+"it has no volume, so its data end with its process", s.Name, why)
+		c.warn(at, text+"the file gives it no volume, so its data are kept only if its image has a VOLUME for them",
+			s.Name, why)
 	}
 }
 

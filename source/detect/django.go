@@ -184,7 +184,9 @@ func (p *python) djangoInOwnImage(text string) {
 	}
 	if p.hasUploads() {
 		p.lacks = "a volume for uploads"
-		p.check("uploads end with the process: add MEDIA_ROOT under volumes in slipway.yml")
+		if !p.keepInPlace(p.ownMediaRoot(text), "uploads", "MEDIA_ROOT in "+p.settings) {
+			p.check("uploads end with the process: add MEDIA_ROOT under volumes in slipway.yml")
+		}
 	}
 }
 

@@ -21,6 +21,8 @@ type declared struct {
 	// base is the image that it begins with, and name that of the stage.
 	base, name, workdir, user string
 	entrypoint, command       []string
+	// source is the directory into which it copies the whole source; "" if that is unknown.
+	source string
 	// copies are the paths of the source that it copies, also in stages that it copies from, and stages are all names.
 	copies, stages []string
 }
@@ -62,8 +64,10 @@ func declaredBy(text, target string) *declared {
 				d.copies = slices.Compact(slices.Sorted(slices.Values(slices.Concat(d.copies, from.copies))))
 			}
 			d.copy(c.From, c.SourcePaths, expand)
+			d.placeSource(c.From, c.SourcesAndDest, expand)
 		case *instructions.AddCommand:
 			d.copy("", c.SourcePaths, expand)
+			d.placeSource("", c.SourcesAndDest, expand)
 		case instructions.Command:
 			d.apply(c, expand, global)
 		}
@@ -97,6 +101,13 @@ func (d *declared) copy(stage string, sources []string, expand func(string) stri
 		if stage == "" && !strings.Contains(name, ":") {
 			d.copies = append(d.copies, cmp.Or(path.Clean("/" + name)[1:], "."))
 		}
+	}
+}
+
+// placeSource records where an instruction puts the whole source, if it does so.
+func (d *declared) placeSource(stage string, c instructions.SourcesAndDest, expand func(string) string) {
+	if stage == "" && slices.ContainsFunc(c.SourcePaths, func(name string) bool { return path.Clean(name) == "." }) {
+		d.source = inside(d.workdir, expand(c.DestPath))
 	}
 }
 

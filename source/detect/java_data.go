@@ -61,11 +61,24 @@ func (j *java) keepEmbedded() {
 	if found := compiled(address).FindStringSubmatch(url); found != nil && j.keepSQLite("the embedded database") {
 		j.set("SPRING_DATASOURCE_URL", found[1]+":"+dataDir+"/app.db"+found[2], "its file is in the volume")
 		j.fitSchema()
+	} else if j.keepJDBCFile(j.ownURL()) {
+		if j.own != nil {
+			j.lacks = "a volume for its database" // ours still replaces a plain image, and live apps have data there
+		}
+		j.fitSchema()
 	} else if matches(`h2database|r2dbc-h2|hsqldb|derby|sqlite-jdbc`, j.text) {
 		j.lacks = "a volume for its database"
 		j.check("the data of the embedded database end with the process: add the driver of Postgres, and run " +
 			"slipway init again")
 	}
+}
+
+// ownURL returns the address of the database that the app chooses itself.
+func (j *java) ownURL() string {
+	if j.own != nil && j.own.env["SPRING_DATASOURCE_URL"] != "" {
+		return j.own.env["SPRING_DATASOURCE_URL"]
+	}
+	return j.property("spring.datasource.url")
 }
 
 // fitDriver makes settings that were written for an embedded database work with one that lasts.

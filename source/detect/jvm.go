@@ -76,9 +76,21 @@ func (v *jvm) needs() {
 		v.keepTables("datasources.default.schema-generate", "CREATE")
 		v.keepTables("jpa.default.properties.hibernate.hbm2ddl.auto", "update")
 	}
-	if v.database() == nil && matches(`h2database|jdbc-h2|\bh2\b|hsqldb|derby|sqlite-jdbc`, v.text) {
+	if v.database() == nil && matches(`h2database|jdbc-h2|\bh2\b|hsqldb|derby|sqlite-jdbc`, v.text) && !v.keepEmbedded() {
 		v.check("the data of the embedded database end with the process: add the driver of Postgres, and run slipway init again")
 	}
+}
+
+// keepEmbedded keeps the file of the embedded database that the settings of Quarkus or Micronaut name, and its tables.
+func (v *jvm) keepEmbedded() bool {
+	if !v.keepJDBCFile(cmp.Or(v.option("quarkus.datasource.jdbc.url"), v.option("datasources.default.url"))) {
+		return false
+	}
+	v.keepTables("quarkus.hibernate-orm.database.generation", "update")
+	v.keepTables("quarkus.hibernate-orm.schema-management.strategy", "update")
+	v.keepTables("datasources.default.schema-generate", "CREATE")
+	v.keepTables("jpa.default.properties.hibernate.hbm2ddl.auto", "update")
+	return true
 }
 
 func (v *jvm) quarkus() {

@@ -110,6 +110,21 @@ func (n *node) volumes() {
 	}
 	if n.app.uses("@strapi/strapi", "payload") && n.own != nil && len(n.web.Volumes)+len(n.own.volumes) == 0 {
 		n.lacks = "a volume for uploads"
-		n.check("uploads end with the process: add their directory under volumes in slipway.yml")
+		dir := inside(n.runDir(), n.uploadsDir())
+		n.own.required = when(n.app.uses("@strapi/strapi"), dir)
+		if !n.keepInPlace(dir, "uploads", from) {
+			n.check("uploads end with the process: add their directory under volumes in slipway.yml")
+		}
 	}
+}
+
+// uploadsDir returns where Strapi or Payload saves uploads, relative to the app; "" if that is unknown.
+func (n *node) uploadsDir() string {
+	if matches(`provider-upload-|@payloadcms/(?:storage-|plugin-cloud|payload-cloud)`, n.read("package.json")) {
+		return "" // they may go to a bucket, and a needless volume would limit the app to one copy
+	}
+	if n.app.uses("@strapi/strapi") {
+		return "public/uploads"
+	}
+	return when(n.inSource(`\bupload: *true`) != "", "media")
 }

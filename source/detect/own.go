@@ -17,6 +17,8 @@ type ownImage struct {
 	start string
 	// runsAll says that it starts the workers too.
 	runsAll bool
+	// required is a directory that it must have, because the app does not start without it.
+	required string
 }
 
 // usage is what a Compose file tells about running the app's own image.
@@ -329,15 +331,13 @@ func (l *detector) keepDeclared() {
 	slices.Sort(l.own.volumes) // a directory before those in it
 	for _, dir := range l.own.volumes {
 		if !path.IsAbs(dir) || strings.ContainsAny(dir, "$:") || path.Clean(dir) == "/" {
-			l.check("%s has VOLUME %s: add its path under volumes in slipway.yml, or its files are lost", l.own.file, dir)
-			continue
+			continue // the rack reads the path from the finished image
 		}
 		if dir = path.Clean(dir); dir == "/tmp" || dir == l.own.workdir && len(l.own.copies) > 0 {
 			continue // the volume would keep the files of the first release
 		}
 		if l.has("symfony.lock") && dir == path.Join(l.own.workdir, "var") {
-			l.check("%s has VOLUME %s, so later releases get the compiled cache of the first: remove that line and the "+
-				"volume in slipway.yml, or keep only the directories with data", l.own.file, dir)
+			l.moveSymfonyCache(dir)
 		}
 		name, kept := Name(path.Base(dir)), false
 		for _, v := range web.Volumes {
@@ -361,6 +361,18 @@ func (l *detector) keepDeclared() {
 		web.Volumes = append(web.Volumes, v)
 		l.decide("volume "+v, "VOLUME in "+l.own.file)
 	}
+}
+
+// moveSymfonyCache takes the compiled cache out of the volume at dir, where later releases would get that of the first.
+func (l *detector) moveSymfonyCache(dir string) {
+	// Symfony reads the variable since 5.2.
+	if matches(`"symfony/framework-bundle":\s*"[^"\d]*(?:5\.[2-9]|[6-9]|\d\d)`, l.read("composer.json")) &&
+		!strings.Contains(l.code("src/Kernel.php"), "getCacheDir") {
+		l.set("APP_CACHE_DIR", "/tmp/symfony", "VOLUME "+dir+" would keep the cache of an old release")
+		return
+	}
+	l.check("%s has VOLUME %s, so later releases get the compiled cache of the first: remove that line and the "+
+		"volume in slipway.yml, or keep only the directories with data", l.own.file, dir)
 }
 
 // keepMounted gives web a volume for each directory with data that the authors mount into their image.

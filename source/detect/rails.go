@@ -141,6 +141,9 @@ func (r *ruby) railsStorage(production string) {
 	if r.own != nil {
 		dir = path.Join(r.own.workdir, "storage")
 	}
+	if !path.IsAbs(dir) && r.own.source != "" && r.own.runsAsRoot() {
+		dir = path.Join(r.own.source, "storage")
+	}
 	sqlite := r.sqlite && r.database() == nil
 	uploads := matches(`active_storage\.service = .*\blocal\b`, production) &&
 		r.mentions(`has_(?:one|many)_attached|has_rich_text`, ".rb")
