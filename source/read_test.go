@@ -210,7 +210,10 @@ func TestALiveAppKeepsItsDatabaseWhenALibraryWantsAnotherURL(t *testing.T) {
 }
 
 func TestMessagesNameNoFileThatTheAppLacks(t *testing.T) {
-	dir := writeTree(t, t.TempDir(), tree{"Dockerfile": dockerfile + "VOLUME $DATA\n", "Procfile": "web: a\nworker: b\n"})
+	dir := writeTree(t, t.TempDir(), tree{
+		"Dockerfile": dockerfile + "RUN apt-get install ffmpeg\n", "Procfile": "web: a\nworker: b\n",
+		"package.json": `{"scripts": {"start": "node a.js"}, "dependencies": {"payload": "3"}}`, // has uploads somewhere
+	})
 	m, known := deployed(t, Request{Dir: dir})
 	mentions(t, strings.Join(m.BuildNotes(), "\n"), "slipway volumes add", "!slipway.yml")
 	saved, _ := deployed(t, Request{Dir: dir, Known: known, WritesManifest: true})

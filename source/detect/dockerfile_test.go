@@ -19,7 +19,7 @@ func TestPortAndVolumesOfADockerfile(t *testing.T) {
 		`FROM x\nEXPOSE 8080/tcp\nEXPOSE 9090`:   {8080, nil, "requests go to 8080"},
 		`FROM x\nEXPOSE 22`:                      {0, nil, "no port for plain HTTP, only 22"},
 		`FROM x\nEXPOSE\nVOLUME\nENV\nFROM`:      {0, nil, "no EXPOSE"},
-		`FROM x\nEXPOSE 80\nVOLUME $HOME/files`:  {80, nil, "VOLUME $HOME/files: add its path"},
+		`FROM x\nEXPOSE 80\nVOLUME $HOME/files`:  {80, nil, ""},
 		`ARG P=7000\nFROM x\nARG P\nEXPOSE ${P}\nENV D=/srv/app\nVOLUME ["$D/files/", "/srv/app/files/a", "/tmp/files"]`: {
 			7000, []string{"files:/srv/app/files", "/tmp/files"}, ""},
 		`FROM x AS base\nVOLUME /a\nFROM x AS build\nVOLUME /b\nEXPOSE 80\nFROM base\nEXPOSE 9000`: {9000, []string{"a:/a"}, ""},
