@@ -237,7 +237,8 @@ func New(cfg Config) (*Agent, error) {
 		detach:  make(chan struct{}, 1), detached: make(chan struct{}), pathsChanged: make(chan struct{}, 1),
 	}
 	a.strays = &strayKeeper{store: a.engine.Strays, dirs: cfg.Disks.LayerDirs, log: cfg.Log,
-		image: cfg.Runtime.Image, volumeDir: a.engine.VolumePath, mounted: a.engine.Mounted}
+		volumeDir: a.engine.VolumePath, mounted: a.engine.Mounted,
+		image: func(ctx context.Context, ref string) (runtime.ImageInfo, error) { return cfg.Runtime.Image(ctx, ref) }}
 	a.files = files.New(files.Config{Dir: filepath.Join(cfg.Dir, "volumes"), Freezer: cfg.Runtime, Users: a.usersOf,
 		Starting: a.isStarting, Pull: a.pull, Strays: a.strays.store})
 	a.space.measured = make(chan []fileSystem, 1)

@@ -20,7 +20,6 @@ import (
 	"slipway/agent/logdrains"
 	"slipway/agent/router"
 	"slipway/api"
-	"slipway/runtime/fake"
 	"slipway/server"
 )
 
@@ -65,7 +64,6 @@ func TestMetrics(t *testing.T) {
 	}
 	if _, err := agent.New(agent.Config{
 		Dir: filepath.Join(dir, "node"), Node: api.Node{ID: "none"}, Metrics: reg, Now: time.Now, Log: log,
-		Runtime: fake.New(),
 	}); err != nil {
 		t.Fatal(err)
 	}

@@ -20,7 +20,11 @@ func TestADeploymentAsksBeforeItDiscardsUploads(t *testing.T) {
 		r.n++
 		id := api.BuildID(fmt.Sprint("B", r.n))
 		r.addFinishedBuild("shop", id, "services:\n  web: {image: x, port: 80, "+attributes+"}\n", "web")
-		next, _ := r.View().Release(r.runFinisher(r.s, id).Release)
+		b := r.runFinisher(r.s, id)
+		next, ok := r.View().Release(b.Release)
+		if !ok {
+			t.Fatalf("build with %s: %s", attributes, b.Failure)
+		}
 		plan, _, err := releases.Review(r.View(), releases.Candidate{Release: next, Back: back}, consent)
 		return next, plan, err
 	}
@@ -41,7 +45,8 @@ func TestADeploymentAsksBeforeItDiscardsUploads(t *testing.T) {
 	r.passes("with consent", err)
 	agreed := api.Deployment{ID: "agreed", App: "shop", Release: next.ID, Plan: plan}
 	r.Must(state.CreateDeployment{Deployment: agreed})
-	r.passes("with consent", r.finish(&agreed, nil))
+	agreed.Status = api.DeploySucceeded
+	r.Must(state.UpdateDeployment{Deployment: agreed})
 	r.passes("the same path again", r.deploy("command: three"))
 
 	r.report(api.Seen{Strays: []api.Stray{{Path: "/app/app.db", SQLite: true}}})
