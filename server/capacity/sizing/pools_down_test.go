@@ -25,6 +25,16 @@ func fullPool(t *testing.T, machines int) (*growing, []api.NodeID) {
 	return g, slices.Sorted(maps.Keys(g.cloud.machines))
 }
 
+// deployOnThePool first moves the app off n1, because a new volume is created where the old copies' files are.
+func (g *growing) deployOnThePool(services string) {
+	g.play("release two web=1")
+	g.play("promote two")
+	g.pass(time.Minute)
+	g.play("release three " + services)
+	g.play("promote three")
+	g.pass(time.Minute)
+}
+
 func (g *growing) powerOff(ids []api.NodeID) {
 	for _, id := range ids {
 		g.End(id)
@@ -53,9 +63,7 @@ func (g *growing) removedAre(ids []api.NodeID, want int) {
 func TestVanishedMachinesAreReplaced(t *testing.T) {
 	for release, removed := range map[string]int{"web=2": 2, "web=1 volume": 1} {
 		g, ids := fullPool(t, 2)
-		g.play("release two " + release)
-		g.play("promote two")
-		g.pass(time.Minute)
+		g.deployOnThePool(release)
 		g.powerOff(ids)
 		clear(g.cloud.machines)
 		g.pass(5 * time.Minute)
@@ -119,9 +127,7 @@ func TestUnusableMachinesAreReplaced(t *testing.T) {
 
 func TestAnUnusableMachineWithDataStays(t *testing.T) {
 	g, ids := fullPool(t, 1)
-	g.play("release two web=1 volume")
-	g.play("promote two")
-	g.pass(time.Minute)
+	g.deployOnThePool("web=1 volume")
 	g.breakEngines(ids)
 	g.pass(12 * time.Minute)
 	if n, ok := g.State.View().Node(ids[0]); !ok || n.Draining {
