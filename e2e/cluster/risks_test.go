@@ -57,7 +57,7 @@ func TestRisksComeTrue(t *testing.T) {
 		r.check(err)
 		return r.Must("services", "-a", ledgerApp), asPredicted(services, &risk)
 	})
-	r.Must("apps", "restore", ledgerApp, "--yes", "--no-backup")
+	r.Must("apps", "restore", ledgerApp, "--yes")
 	if got := strings.Fields(r.Must("exec", "files", "-a", ledgerApp, "--", "ls", "/data")); !slices.Equal(got, []string{"before"}) {
 		t.Errorf("the volume is back with %q", got)
 	}

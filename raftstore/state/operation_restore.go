@@ -143,11 +143,14 @@ func replacesPath(r *api.VolumeRecord) bool {
 }
 
 // needsBackupFirst reports whether a restore that asks for a backup of what it replaces must not go ahead without it.
-// It may only if there is nothing to back up, because the data of each part is lost or was never written.
+// It may if nothing was written, or if a part is lost: no backup can succeed then, and the restore is what brings the
+// app back. The other parts keep their replaced generations, so it can still be undone.
 func (v *View) needsBackupFirst(parts []*api.VolumeRecord) bool {
-	hasData := func(r *api.VolumeRecord) bool { return len(r.Current.Used) > 0 && v.LossOf(r) == nil }
+	hasData := func(r *api.VolumeRecord) bool { return len(r.Current.Used) > 0 }
+	isLost := func(r *api.VolumeRecord) bool { return v.LossOf(r) != nil }
 	return slices.ContainsFunc(parts, replacesPath) ||
-		!v.older().restoresGoAheadUnsaved() && slices.ContainsFunc(parts, hasData)
+		!v.older().restoresGoAheadUnsaved() && slices.ContainsFunc(parts, hasData) &&
+			!slices.ContainsFunc(parts, isLost)
 }
 
 // PartsOf returns the records that a restore or an upgrade fills, or has filled.
