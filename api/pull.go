@@ -24,10 +24,9 @@ type Pull struct {
 	Unconfirmed bool `json:"unconfirmed,omitzero" since:"15"`
 }
 
-// Unconfirmed reports whether an image of the build may be out of date; see Pull.Unconfirmed. A build that
-// keeps the app's images does not claim that they are current.
+// Unconfirmed reports whether an image of the build may be out of date; see Pull.Unconfirmed.
 func (b *Build) Unconfirmed() bool {
-	return !b.Options.KeepImages && slices.ContainsFunc(b.Pulls, func(p Pull) bool { return p.Unconfirmed })
+	return slices.ContainsFunc(b.Pulls, func(p Pull) bool { return p.Unconfirmed })
 }
 
 // PullOptions tell a build which images the rack already has, and where to fetch the others.

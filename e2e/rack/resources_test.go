@@ -113,8 +113,8 @@ func (r *rack) info(app, resource string, texts ...string) {
 func (r *rack) backsUp(app string, sql func(string) string) {
 	r.Must("resources", "backup", "database", "-a", app)
 	r.Must("resources", "backup", "cache", "-a", app)
-	all := r.backups(app)
-	if len(all) != 2 || all[0].Status != api.BackupProved || all[0].Rows != 1 || all[1].Status != api.BackupProved || all[1].Rows != 1000 || all[1].Digest != "" {
+	all := r.backups(app) // the oldest one preceded the import into the cache
+	if len(all) != 3 || all[0].Status != api.BackupProved || all[0].Rows != 1 || all[1].Status != api.BackupProved || all[1].Rows != 1000 || all[1].Digest != "" {
 		r.T.Fatalf("the backups are %+v", all)
 	}
 	good := string(all[1].ID)

@@ -228,7 +228,7 @@ func restartReplaces(t *testing.T, r *rack) {
 }
 
 func deleteLeavesNothing(t *testing.T, r *rack) {
-	const volume = "    volumes:\n      - /data\n"
+	const volume = "    volumes:\n      - /data\n    deployment: {overlap: true}\n"
 	r.Must("deploy", r.source("gone", 2, volume), "-a", "gone")
 	id := r.live("gone")[0].ID
 	kept := filepath.Join(t.TempDir(), "kept")

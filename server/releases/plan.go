@@ -145,6 +145,10 @@ func unconfirmed(v *state.View, running []*api.Release, next Candidate, spec *ap
 	if next.Unbuilt || !next.build(v).Unconfirmed() || len(running) > 0 && running[0].Build == next.Release.Build {
 		return false
 	}
+	if next.build(v).Options.KeepImages && len(running) > 0 &&
+		Images(v, running[0])[spec.Name].Digest == next.digests(v, spec)[0] {
+		return false // the build was not asked for a current image
+	}
 	return slices.ContainsFunc(next.build(v).Pulls, func(p api.Pull) bool {
 		if !p.Unconfirmed {
 			return false
