@@ -160,8 +160,8 @@ func (m ManifestFile) composeNotes(all bool) (notes []string) {
 	return notes
 }
 
-// keptNote names the values that the app keeps because nothing tells whether those in the source are newer, as in the
-// first deployment of a checkout.
+// keptNote names the values that the app keeps because those in the source are not known to be newer, as in the
+// first deployment of a checkout or after a rollback.
 func (m ManifestFile) keptNote() []string {
 	if len(m.Compose.Kept) == 0 {
 		return nil

@@ -57,7 +57,7 @@ type App struct {
 	Set map[string]string
 	// Env are all variables that it has then.
 	Env map[string]string
-	// Offered are the values of Shell and of files, whether or not the app takes them.
+	// Offered are the values of Shell and of files that Options.Had must know at the next deployment.
 	Offered map[string]string
 	// Kept names the variables of the app that have another value here, and for which Options.Had knows no earlier one.
 	// Conflicts names those that have changed both here and in the app.
@@ -190,7 +190,7 @@ func read(ctx context.Context, o Options) (*App, error) {
 		File: c.files[0].name, Data: c.data, Secret: c.vars.files, OnlyDatabases: len(c.databases) == len(c.services),
 	}
 	app.Guessed = c.guessed
-	app.Set, app.Offered = c.vars.changes(), c.vars.offered
+	app.Set, app.Offered = c.vars.changes(), c.vars.toRemember()
 	app.Kept, app.Conflicts = c.vars.differences()
 	app.Env, app.Notes, app.Warnings = c.vars.environment(), c.notes, c.warnings
 	for _, s := range c.services {

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"maps"
 	"strings"
 
@@ -59,7 +60,29 @@ func (v *variables) constant(name string) (string, bool) {
 func (v *variables) takes(name string) bool {
 	value, has := v.app[name]
 	same, _ := v.had(name, value)
-	return !has || v.update || same
+	return !has || v.update || same && !v.uneditedInFile(name)
+}
+
+// inFile is put before a variable's name to remember its value in .env, which the shell may have overridden.
+const inFile = ".env "
+
+// uneditedInFile reports whether a variable's value comes from .env, which had that value at the last deployment too.
+func (v *variables) uneditedInFile(name string) bool {
+	_, overridden := v.shell[name]
+	value, ok := v.dotEnv[name]
+	same, _ := v.had(inFile+name, value)
+	return ok && same && !overridden && value == cmp.Or(v.offered[name], value)
+}
+
+// toRemember returns App.Offered.
+func (v *variables) toRemember() map[string]string {
+	all := maps.Clone(v.offered)
+	for name := range v.offered {
+		if value, ok := v.dotEnv[name]; ok {
+			all[inFile+name] = value
+		}
+	}
+	return all
 }
 
 // peek returns the value of a variable, without making it one of the app.
@@ -122,15 +145,15 @@ func (v *variables) changes() map[string]string {
 	return set
 }
 
-// differences returns App.Kept and App.Conflicts. A value that is only stale is in neither.
+// differences returns App.Kept and App.Conflicts.
 func (v *variables) differences() (kept, conflicts []string) {
 	for _, name := range sortedKeys(v.offered) {
 		if v.takes(name) || v.app[name] == v.offered[name] {
 			continue
 		}
-		if same, known := v.had(name, v.offered[name]); !known {
+		if same, known := v.had(name, v.offered[name]); !known || same || v.uneditedInFile(name) {
 			kept = append(kept, name)
-		} else if !same {
+		} else {
 			conflicts = append(conflicts, name)
 		}
 	}

@@ -118,7 +118,8 @@ func TestAValueIsTakenIfItHasChangedOnlyHere(t *testing.T) {
 	put(t, dir, "worker.env", "TOKEN=renewed\n")
 	d := deploy(t, o)
 	equal(t, d.Set, map[string]string{"WORKER_TOKEN": "renewed"})
-	equal(t, len(d.Kept)+len(d.Conflicts), 0)
+	equal(t, d.Kept, []string{"HOST"})
+	equal(t, len(d.Conflicts), 0)
 	equal(t, d.service(t, "worker").Env, map[string]string{"TOKEN": "renewed", "URL": "https://new.example/"})
 
 	o.Env["WORKER_TOKEN"] = "renewed in the app"
@@ -167,4 +168,24 @@ POSTGRES_PASSWORD=s3cret
 -- init/schema.sh --
 `)})
 	equal(t, d.loaded.Secrets(d.Env).Services["resource-db"].Env["COMPOSE_PROJECT_NAME"], "shop")
+}
+
+func TestAnUneditedFileDoesNotReplaceAValueFromTheShell(t *testing.T) {
+	dir := project(t, withEnvFiles)
+	first := deploy(t, Options{Dir: dir, Shell: map[string]string{"HOST": "production.example"}})
+	o := first.next(dir)
+	o.Shell = nil
+	o.Had = func(name, value string) (same, known bool) {
+		had, known := first.Offered[name]
+		return known && had == value, known
+	}
+	d := deploy(t, o)
+	equal(t, len(d.Set)+len(d.Conflicts), 0)
+	equal(t, d.service(t, "worker").Env["URL"], "https://production.example/")
+
+	o.Shell = map[string]string{"HOST": "next.example"}
+	equal(t, deploy(t, o).Set["HOST"], "next.example")
+	o.Shell = nil
+	put(t, dir, ".env", "HOST=edited.example\nMODE=development\n")
+	equal(t, deploy(t, o).Set["HOST"], "edited.example")
 }
