@@ -64,7 +64,7 @@ func TestAVariableLeadsAwayFromADatabaseWhoseNodeIsDown(t *testing.T) {
 		r.machines["n1"].powerOff()
 		defer r.machines["n1"].powerOn()
 		time.Sleep(2 * time.Minute) // virtual time
-		succeeded(r, r.set("shop", map[string]string{"DB_URL": "postgres://spare.example/app"}))
+		r.accepting(func() { succeeded(r, r.set("shop", map[string]string{"DB_URL": "postgres://spare.example/app"})) })
 		r.mentions("the service's database", r.variable("shop", "DB_HOST"), "spare.example")
 	})
 }

@@ -156,9 +156,15 @@ func lost(path string, was, is any) (out []string) {
 	case nil:
 	default:
 		// A field that the release did not have is empty.
-		if is != was && was != "" && was != 0.0 && was != false {
+		if is != was && was != "" && was != 0.0 && was != false && !keptLonger(path, was, is) {
 			return []string{fmt.Sprintf("%s is %v, and was %v", path, is, was)}
 		}
 	}
 	return out
+}
+
+// keptLonger reports whether a deleted app is now kept until a later time, which loses nothing.
+func keptLonger(path string, was, is any) bool {
+	return strings.HasPrefix(path, "/deleted apps/") && strings.HasSuffix(path, "/until") && is != nil &&
+		fmt.Sprint(is) > fmt.Sprint(was)
 }

@@ -48,6 +48,7 @@ services:
     command: sleep 9999
     init: true
     test: "true"
+    volumeOptions: [{emptyDir: {id: unused, mountPath: /var/lib/postgresql/data}}]
     resources: [main]
     scale: {cpu: 10, memory: 32}
     deployment: {watch: 1}
