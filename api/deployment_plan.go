@@ -110,7 +110,8 @@ type PlannedData struct {
 	Home      ServiceName  `json:"home,omitempty" since:"14"`
 	Directory string       `json:"directory,omitempty" since:"14"`
 	Managed   ResourceName `json:"managed,omitempty" since:"14"`
-	// Release is the last release that used the data, for PlanDetach. Advice says how to keep it if this is a rename.
+	// Release is the last release that used the data, for PlanDetach. Advice says how to keep it, or what a new
+	// volume starts with.
 	Release ReleaseID `json:"release,omitempty" since:"14"`
 	Advice  string    `json:"advice,omitempty" since:"14"`
 }
@@ -332,7 +333,7 @@ func (s PlannedService) detail() string {
 func (d PlannedData) detail() string {
 	switch d.Action {
 	case PlanCreate:
-		return "starts empty"
+		return cmp.Or(d.Advice, "starts empty")
 	case PlanDetach:
 		return strings.TrimSuffix("its data is kept, but no longer used; "+d.Advice, "; ")
 	case PlanUnmount:

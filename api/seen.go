@@ -74,6 +74,11 @@ func (s *Seen) AllStrays() []Stray {
 	return s.Strays
 }
 
+// WroteBelow reports whether there are strays in a directory. s may be nil.
+func (s *Seen) WroteBelow(dir string) bool {
+	return slices.ContainsFunc(s.AllStrays(), func(one Stray) bool { return strings.HasPrefix(one.Path+"/", dir+"/") })
+}
+
 // StraysKept is how long a node keeps the strays of a process that has ended.
 const StraysKept = 24 * time.Hour
 

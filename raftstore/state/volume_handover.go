@@ -49,7 +49,9 @@ func (v *View) donorsOf(app api.AppName, heir *api.ServiceSpec) (all []Donor) {
 	for _, p := range v.lastCopies(app, heir) {
 		old, _ := v.Spec(p.Release, p.Service)
 		for _, volume := range heir.Gains(old) {
-			all = append(all, Donor{p, volume, heir})
+			if !volume.Inherited || v.Seen(p).WroteBelow(volume.Path) { // a stateless copy keeps serving
+				all = append(all, Donor{p, volume, heir})
+			}
 		}
 	}
 	return all

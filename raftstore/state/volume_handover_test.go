@@ -38,7 +38,11 @@ func TestANewVolumeTakesTheStraysOfAStoppedService(t *testing.T) {
 	s.must(UpdateProcesses{Node: "n4",
 		Statuses: processes.Reports{processes.ReportOf(old, api.ProcessReport{ProcessStatus: status, Seen: seen})}})
 
-	deploy("R3", api.Volume{Name: "files", Path: "/files"})
+	deploy("R3", api.Volume{Name: "files", Path: "/files", Inherited: true},
+		api.Volume{Name: "unused", Path: "/unused", Inherited: true})
+	if donors := s.View().Donors("R3", key.Service); len(donors) != 1 || donors[0].Volume.Path != "/files" {
+		t.Errorf("a copy gives its files only to the inherited volumes that it has written to, but there are %+v", donors)
+	}
 	if node := s.View().HandoverNode(key, "R3", 1); node != "n4" {
 		t.Fatalf("the volume goes to node %q", node)
 	}

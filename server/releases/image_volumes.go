@@ -113,7 +113,7 @@ func mounted(spec *api.ServiceSpec, p string) bool {
 // wroteBelow reports whether a copy of a service has written to a directory that no volume keeps.
 func wroteBelow(s *api.Service, dir string) bool {
 	for _, seen := range s.Seen {
-		if slices.ContainsFunc(seen.Strays, func(one api.Stray) bool { return strings.HasPrefix(one.Path+"/", dir+"/") }) {
+		if seen.WroteBelow(dir) {
 			return true
 		}
 	}

@@ -250,7 +250,24 @@ func planData(records []*api.VolumeRecord, running []*api.Release, next *api.Rel
 			}
 		}
 	}
+	for i, data := range all {
+		if data.Action == api.PlanCreate && getsOldFiles(running[0], next, data) {
+			all[i].Advice = "starts with the files that the app has at its path"
+		}
+	}
 	return append(all, unmounted(filledPlaces(records), running[0], next)...)
+}
+
+// getsOldFiles reports whether a new volume is mounted where a running service has had none.
+func getsOldFiles(before, next *api.Release, data api.PlannedData) bool {
+	return slices.ContainsFunc(next.Services, func(spec api.ServiceSpec) bool {
+		return slices.ContainsFunc(before.Services, func(old api.ServiceSpec) bool {
+			return old.Name == spec.Name && slices.ContainsFunc(spec.Gains(&old), func(v api.Volume) bool {
+				place := placeOf(&spec, v)
+				return place.home == data.Home && place.directory == data.Directory
+			})
+		})
+	})
 }
 
 // unmounted returns the shared volumes that a service writes to now and no longer mounts, while others still do. Files

@@ -1,6 +1,7 @@
 package releases
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -108,7 +109,7 @@ func dataAdvice(plan *api.DeploymentPlan) (all []string) {
 	for _, d := range plan.Data {
 		switch d.Action {
 		case api.PlanCreate:
-			all = append(all, d.Name+" starts empty")
+			all = append(all, d.Name+" "+cmp.Or(d.Advice, "starts empty"))
 		case api.PlanReattach:
 			all = append(all, d.Name+" goes back to its older data")
 		}

@@ -20,7 +20,7 @@ func downtime(v *state.View, live *api.Release, spec *api.ServiceSpec) string {
 	n := steps.Wanted(v, live.App, spec).Count
 	allowance := stops.AllowanceOf(v.AsUsed(live.App, spec), n)
 	switch {
-	case n > 0 && len(spec.Gains(old)) > 0:
+	case n > 0 && slices.ContainsFunc(spec.Gains(old), func(volume api.Volume) bool { return !volume.Inherited }):
 		return "the old copies stop before new ones start, so that the new volume gets their files"
 	case n == 0 || spec.Agent, !old.Singleton && (allowance.Surge > 0 || allowance.Missing < n):
 		return ""
