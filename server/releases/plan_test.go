@@ -90,7 +90,7 @@ func TestNoAnswerIsNotConsent(t *testing.T) {
 	internal := site("web", "data")
 	internal.Internal = true
 	for want, spec := range map[string]api.ServiceSpec{
-		"volume files of service web starts empty":             site("web", "files"),
+		"volume files of service web starts with the files":    site("web", "files"),
 		"volume data of service site starts empty":             site("site", "data"),
 		"leaves behind the data of volume data of service web": site("web"),
 		"removes the app's last public service (web)":          internal,
