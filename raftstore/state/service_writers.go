@@ -3,6 +3,7 @@ package state
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"slipway/api"
 )
@@ -53,6 +54,18 @@ func (v *View) ServiceFor(app api.AppName, spec *api.ServiceSpec) api.Service {
 func (v *View) AsUsed(app api.AppName, spec *api.ServiceSpec) *api.ServiceSpec {
 	s, _ := v.Service(api.ServiceKey{App: app, Service: spec.Name})
 	return s.AsUsed(spec)
+}
+
+// Dispensable reports whether a record can be given up now without any loss, because it has only inherited volumes
+// that their service has never written to.
+func (v *View) Dispensable(r *api.VolumeRecord) bool {
+	sharers := v.Sharers(r.Key())
+	if len(sharers) != 1 || r.Resource != "" || keepsVolumes(v.AsUsed(r.App, sharers[0])) {
+		return false
+	}
+	unused := KeptVolumes(sharers[0], r.Slot)
+	isDetached := func(dir string) bool { return !slices.Contains(unused, dir) }
+	return !slices.ContainsFunc(r.Current.Used, isDetached) && v.refusal(api.OpRevert, r) == nil
 }
 
 // keepOneWriter scales a service to one copy if a rollback would give one of its volumes several writers. Other

@@ -24,7 +24,8 @@ type AutoRestore struct {
 	WhyNot string
 }
 
-// Restores starts the automatic restores that are due, and cancels those whose node has returned.
+// Restores starts the automatic restores that are due, and cancels those whose node has returned. A lost volume
+// that was never used is given up instead.
 func Restores(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Command, wake time.Time) {
 	for r := range v.Restores() {
 		if state.CourseOf(r).Automatic && v.LossOf(r) == nil {
@@ -34,6 +35,10 @@ func Restores(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Com
 	ch.All = ch.All || len(ch.Nodes) > 0
 	for _, a := range steps.Apps(v, ch) {
 		for _, r := range v.Volumes(a.Name) {
+			if !a.Deleting && needsNoRestore(v, r) {
+				cmds = append(cmds, state.GiveUpVolume{App: r.App, Volume: r.ID, Suffix: in.IDs.Suffix()})
+				continue
+			}
 			if a.Deleting || !v.NodeLost(r) || state.ChangeOf(r) != "" {
 				continue
 			}
@@ -53,6 +58,16 @@ func Restores(v *state.View, ch state.Changes, in steps.Input) (cmds []state.Com
 		}
 	}
 	return cmds, wake
+}
+
+// needsNoRestore reports whether a stateless service waits for a lost volume that it does not use, and could run
+// without it.
+func needsNoRestore(v *state.View, r *api.VolumeRecord) bool {
+	if v.LossOf(r) == nil || !v.Dispensable(r) {
+		return false
+	}
+	spec, ok := v.SpecAt(r.Key())
+	return ok && (!v.NodeLost(r) || hasOtherNode(v, r, spec))
 }
 
 func beginRestore(r *api.VolumeRecord, backup api.BackupID, suffix string) state.Command {
