@@ -12,7 +12,9 @@ import (
 // removeDatabase deploys the shop without its database.
 func (s *ledgerApp) removeDatabase() {
 	s.t.Helper()
-	s.deployImages("shop", bare(1, "  uploads: {image: uploads, volumes: [files:/files]}\n"), "web", "uploads")
+	s.accepting(func() {
+		s.deployImages("shop", bare(1, "  uploads: {image: uploads, volumes: [files:/files]}\n"), "web", "uploads")
+	})
 }
 
 func (s *ledgerApp) databaseEnds() {

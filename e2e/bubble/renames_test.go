@@ -201,7 +201,7 @@ func TestAPreviewFollowsARename(t *testing.T) {
 		f := r.newForge()
 		defer f.stop()
 		f.becomes(f.connect(api.GitSettings{}), api.RunLive, "success")
-		succeeded(r, r.deploy("shop", beforeRenames))
+		r.accepting(func() { succeeded(r, r.deploy("shop", beforeRenames)) })
 		r.must(nil, r.EnablePreviews(r.ctx, "shop", api.PreviewSettings{}, nil, nil))
 		f.becomes(f.propose(1, 1, withLines), api.RunLive, "success")
 		if db, err := r.Resource(r.ctx, "shop-pr-1", "db"); err != nil || db.Service != "resource-database" {

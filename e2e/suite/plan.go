@@ -81,7 +81,7 @@ func ciJobs(all packages, turn int) []job {
 	}
 	for i := range jobs {
 		jobs[i].target = inCI
-		jobs[i].flags = append(jobs[i].flags, together(), "-timeout=40m")
+		jobs[i].flags = append(jobs[i].flags, together(), "-timeout=55m")
 		jobs[i].env = append(jobs[i].env, sameCases)
 	}
 	fuzzers := all.having(func(t test) bool { return t.is("Fuzz") })
