@@ -61,7 +61,7 @@ func TestADeletedAppComesBackWithItsVolumes(t *testing.T) {
 		}
 		id := deleted[0].ID
 
-		succeeded(r, r.deploy("shop", bare(3, volume+"    deployment: {overlap: true}\n")))
+		succeeded(r, r.deploy("shop", bare(3, "      overlap: true\n"+volume)))
 		if again, err := r.Volumes(r.ctx, "shop"); err != nil || len(again) == 0 || !exists(file) {
 			t.Errorf("volumes of the next app %+v, %v; the file is there: %v", again, err, exists(file))
 		}
