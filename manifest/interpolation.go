@@ -29,6 +29,8 @@ type variables struct {
 	urls     map[string]string // of services; "" for those without one
 	missing  []EnvEntry        // of ${NAME:?why}
 	used     []string          // by templates
+
+	unaddressed map[string]Problem // the variables with an address that is not filled in
 }
 
 type nodeGap struct {

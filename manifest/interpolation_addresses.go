@@ -6,6 +6,7 @@ import (
 
 	"slipway/api/pattern"
 	"slipway/manifest/internal/tree"
+	"slipway/manifest/values"
 )
 
 // The env files of a Compose project become variables of the app, and can refer to addresses that only the rack knows.
@@ -38,9 +39,27 @@ func (l *loader) withAddresses(variable, value string) string {
 				tree.Short(l.values.service), tree.Short(variable))
 			w.Hint("write ${SERVICE_URL_NAME}, where NAME is a service that has one")
 			w.Refuse()
+			l.values.unaddressed = values.With(l.values.unaddressed, variable, problemOf(*w))
 		}
 		return reference
 	})
+}
+
+// CheckAddresses returns a *Problems if a variable refers to an address that cannot be filled in, so that a process
+// would get the reference as text. It passes over the variables for which accepted returns true.
+func (m *Manifest) CheckAddresses(accepted func(variable string) bool) error {
+	refused := &Problems{}
+	for _, variable := range slices.Sorted(maps.Keys(m.unaddressed)) {
+		if !accepted(variable) {
+			p := m.unaddressed[variable]
+			p.Line = 0 // the mistake is in the variable, not in the manifest
+			refused.List = append(refused.List, p)
+		}
+	}
+	if len(refused.List) == 0 {
+		return nil
+	}
+	return refused
 }
 
 // onlyPublicService returns the service that has a URL; "" unless there is exactly one.

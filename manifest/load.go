@@ -71,6 +71,7 @@ func Load(text string, o Options) (*Manifest, error) {
 	l.services = &service.Loader{Report: l.Report, Dialect: dialect, AllowPrivileged: o.AllowPrivileged}
 	l.mounts = &mounts.Loader{
 		Report: l.Report, CheckHostPaths: o.CheckHostPaths, AllowPrivileged: o.AllowPrivileged, Deployed: o.Deployed,
+		ConvoxV2: dialect == grammar.V2,
 	}
 	l.read(m, root)
 	l.validate(m)
@@ -81,6 +82,7 @@ func Load(text string, o Options) (*Manifest, error) {
 	}
 	m.NotActing, m.platforms, m.instead = l.Ineffective()
 	m.volumeNotes, m.refusals = l.mounts.Notes, l.mounts.Refusals
+	m.undurable, m.unaddressed = l.undurable, l.values.unaddressed
 	m.unused = l.unused(m, append(vars, l.values.used...))
 	if len(problems) == 0 {
 		m.supplied = l.supplied(m)
@@ -150,7 +152,8 @@ type loader struct {
 	values    variables
 	services  *service.Loader
 	mounts    *mounts.Loader
-	delivered int // bytes that services receive so far
+	undurable []Problem // see Manifest.CheckDurable
+	delivered int       // bytes that services receive so far
 }
 
 // checkEnvironment refuses names and values that cannot be passed to a process.

@@ -47,8 +47,10 @@ type Manifest struct {
 	supplied     []api.SuppliedVariable
 	leads        string // see LeadsToData
 
-	volumeNotes []string       // what may surprise about valid volumes
-	refusals    []tree.Finding // see CheckStorage
+	volumeNotes []string           // what may surprise about valid volumes
+	refusals    []tree.Finding     // see CheckStorage
+	undurable   []Problem          // see CheckDurable
+	unaddressed map[string]Problem // by variable; see CheckAddresses
 
 	unused []string // variables of the environment that nothing here uses, sorted
 }

@@ -42,8 +42,13 @@ func (l *loader) copies(r *Resource) (n int) {
 	switch {
 	case n < 2:
 	case !r.engine().Standbys.Can():
-		note("resource %s runs as one copy: only %s have standbys", called,
+		w := l.Warn(at, "resource %s runs as one copy: only %s have standbys", called,
 			engines.Names(func(e *engines.Engine) bool { return e.Standbys.Can() }))
+		w.Lost = true
+		if r.engine().Stores() {
+			w.Hint("remove durable and copies to accept one copy with backups")
+			l.undurable = append(l.undurable, problemOf(*w))
+		}
 	case n == 2:
 		note("resource %s has one standby: while that is away, commits are on one disk only, and there is no failover",
 			called)
@@ -52,6 +57,15 @@ func (l *loader) copies(r *Resource) (n int) {
 		return n
 	}
 	return 0
+}
+
+// CheckDurable returns a *Problems if a database in the rack asks for standbys that its type cannot have. Load only
+// warns of that, because the same manifest is right if the database is at AWS, and stored releases must go on.
+func (m *Manifest) CheckDurable() error {
+	if len(m.undurable) == 0 {
+		return nil
+	}
+	return &Problems{List: m.undurable}
 }
 
 // flag reads an option that is true or false.

@@ -96,3 +96,23 @@ services:
 		}
 	}
 }
+
+func TestOnlyADatabaseThatLacksItsStandbysIsRefused(t *testing.T) {
+	for resource, refused := range map[string]bool{
+		"mysql, options: {durable: true}":     true,
+		"redis, options: {copies: 3}":         true,
+		"rds-mysql, options: {durable: true}": false, // AWS runs the standby
+		"memcached, options: {durable: true}": false, // it has no data to keep
+		"postgres, options: {durable: true}":  false,
+		"mysql, options: {durable: false}":    false,
+	} {
+		m, err := Load("resources: {db: {type: "+resource+"}}\nservices: {web: {image: a, resources: [db]}}",
+			Options{AWS: true, SkipRequired: true, Placeholders: true})
+		if err != nil {
+			t.Fatalf("%s: %v", resource, err)
+		}
+		if err := m.CheckDurable(); (err != nil) != refused {
+			t.Errorf("%s: %v", resource, err)
+		}
+	}
+}

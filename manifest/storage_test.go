@@ -90,7 +90,7 @@ func storageCases() map[string]storageCase {
 		"a directory as the handle": {text: two(handle("/[APP]/[SERVICE]")),
 			fresh: "awsefs/app/web at /a, awsefs/app/job at /a", upgraded: "awsefs/app/web at /a, awsefs/app/job at /a"},
 		"a handle beside volumes with data": {text: two("volumes: [/b], " + handle("/x")),
-			fresh:    "web's b at /b, awsefs/x at /a, job's b at /b, awsefs/x at /a",
+			fresh:    "b at /b, awsefs/x at /a, b at /b, awsefs/x at /a",
 			upgraded: "web's b at /b, job's b at /b", warning: "declare a volume at the top"},
 		"an access point": {text: web(handle("fs-0123abcd::fsap-0123abcd")),
 			refusal: "write volumeHandle: SERVER:/DIRECTORY", warning: "names storage outside of the rack"},
@@ -208,7 +208,6 @@ func TestAFileSystemStaysWhereItIs(t *testing.T) {
 func TestNotesOnStorage(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"services: {web: {volumes: [/srv/up]}, job: {volumes: [/srv/up/]}}":         "list it as srv-up:PATH in both",
 		"services: {web: {" + efsAtMedia + "}, job: {" + efsAtMedia + "}}":          "give both the same volumeHandle",
 		mediaResource + "services: {web: {resources: [media], volumes: [/srv/up]}}": "that no service mounts",
 	} {

@@ -61,9 +61,10 @@ services:
 func fileSystemsAreShared(t *testing.T, r *rack) {
 	const app = "shared"
 	contains(t, "deploy", r.Must("deploy", r.Source(app, fileSystems), "-a", app),
-		"services web and worker each have their own volume /same", "all copies of service web run on one node")
+		"all copies of service web run on one node")
 	seenBy := map[string][]string{
 		"/resource": {"web", "worker"}, "/handle": {"web", "worker"}, "/efs": {"web"}, "/azure": {"web"},
+		"/same": {"web", "worker"},
 	}
 	for dir := range seenBy {
 		r.in(app, "web", "leave", dir+"/note", "left in "+dir)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -197,5 +198,15 @@ func TestEnvSetPromotesTheBuildThatRuns(t *testing.T) {
 	}
 	if got := h.env(t, ""); h.newest().Build != "B3" || !maps.Equal(got, map[string]string{"A": "2", "B": "1"}) {
 		t.Errorf("the newest has build %s with %v", h.newest().Build, got)
+	}
+}
+
+func TestAVariableCannotReferToAnAddressThatIsNotFilledIn(t *testing.T) {
+	r := newVolumeRack(t)
+	r.passes("the deployment", r.deploy(`docker: {}, environment: ["LINK="]`))
+	r.passes("an address of the app", set(r.s, t.Context(), "LINK", "${SERVICE_URL_WEB}/in", ""))
+	err := set(r.s, t.Context(), "LINK", "${SERVICE_URL_NOBODY}/in", "")
+	if err == nil || !strings.Contains(err.Error(), "the address in LINK is not filled in") {
+		t.Errorf("an address of no service: %v", err)
 	}
 }

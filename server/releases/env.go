@@ -8,6 +8,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/raftstore/state"
 )
 
 // envMax bounds the environment of an app, names and values together.
@@ -60,6 +61,21 @@ func checkEnvSize(env map[string]string) error {
 			"the environment is %s too large, the limit is %s; unset or shorten variables", size-envMax, envMax)
 	}
 	return nil
+}
+
+// hadValue returns a function that reports whether the newest release of an app, or a deployed one, has the same value
+// for a variable as env. Such a value is never refused, so that the app can roll back and change its other variables.
+func (mk *Maker) hadValue(v *state.View, app api.AppName, env map[string]string) func(variable string) bool {
+	return func(variable string) bool {
+		known := deployedReleases(v, app)
+		if newest, ok := Newest(v, app); ok {
+			known = append(known, newest)
+		}
+		return slices.ContainsFunc(known, func(r *api.Release) bool {
+			values, err := mk.Values(r)
+			return err == nil && values[variable] == env[variable]
+		})
+	}
 }
 
 // Env returns the environment of a release as it was set, for users and for the next release.

@@ -1,7 +1,6 @@
 package mounts
 
 import (
-	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -52,6 +51,7 @@ type User struct {
 
 // Share checks the volumes of all services against each other, and gives a shared one the same storage in all.
 func (l *Loader) Share(users []User) {
+	l.shareAlike(users)
 	sizes, first := map[string]api.Bytes{}, map[string]api.ServiceName{}
 	for _, u := range users {
 		l.checkSharer(u)
@@ -76,29 +76,22 @@ func (l *Loader) Share(users []User) {
 	}
 }
 
-// reportSeparate reports the volumes that a service lists like an earlier one, and yet does not share with it. Convox
-// v2 would share them. first has the first service that lists each name or path.
+// reportSeparate reports the volumes that a service names like an earlier one, and yet does not share with it, because
+// the manifest does not declare them. first has the first service that lists each name.
 func (l *Loader) reportSeparate(u User, first map[string]api.ServiceName) {
 	for _, item := range u.Node.Get("volumes").Elements() {
-		source, _, _ := strings.Cut(item.String(""), ":")
+		name, _, _ := strings.Cut(item.String(""), ":")
 		shown, _, _ := strings.Cut(item.Source, ":")
-		name := nameOrPath(source)
 		own := slices.ContainsFunc(u.Spec.Volumes, func(v api.Volume) bool { return v.Name == name && !v.Shared })
-		switch other := first[path.Clean(source)]; {
-		case !own:
+		switch other := first[name]; {
+		case !own, other == u.Spec.Name:
 		case other == "":
-			first[path.Clean(source)] = u.Spec.Name
-		case other == u.Spec.Name:
-		case name == source:
+			first[name] = u.Spec.Name
+		default:
 			l.Warn(item, "services %s and %s each have their own volume %s, and do not see each other's files", other,
 				u.Spec.Name, tree.Short(shown)).
 				Hint("to share it, declare it under volumes at the top of the manifest; " +
 					"otherwise give them different names")
-		default: // only a note, because it is just what two databases with the same image need
-			l.note(fmt.Sprintf("services %s and %s each have their own volume %s, and do not see each other's "+
-				"files as they would in Convox v2; to share it, declare %s under volumes at the top of the manifest, "+
-				"and list it as %[4]s:PATH in both",
-				other, u.Spec.Name, tree.Short(shown), tree.Short(nameOrPath(shown))))
 		}
 	}
 }

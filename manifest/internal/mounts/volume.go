@@ -30,6 +30,8 @@ type Loader struct {
 	*tree.Report
 	CheckHostPaths, AllowPrivileged bool // options of manifest.Load
 
+	// ConvoxV2 means that the manifest is known to be written for Convox v2.
+	ConvoxV2 bool
 	// FileSystems says where the resources of the type efs are.
 	FileSystems map[string]api.Place
 	// Deployed is the option of manifest.Load.
