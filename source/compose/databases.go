@@ -202,7 +202,7 @@ func (c *converter) checkDatabaseMounts(s types.ServiceConfig, d *database) erro
 	for _, v := range s.Volumes {
 		shared := slices.ContainsFunc(c.services, func(o types.ServiceConfig) bool {
 			return o.Name != s.Name && slices.ContainsFunc(o.Volumes, func(w types.ServiceVolumeConfig) bool {
-				return w.Source == v.Source && v.Source != ""
+				return w.Source == v.Source && v.Source != "" || c.memory.Databases[s.Name] == "" && c.readsAbove(w, v)
 			})
 		})
 		isFiles := v.Type == types.VolumeTypeBind && (v.ReadOnly || settingsPath.MatchString(v.Target) ||
@@ -215,6 +215,14 @@ func (c *converter) checkDatabaseMounts(s types.ServiceConfig, d *database) erro
 		}
 	}
 	return nil
+}
+
+// readsAbove reports whether a mount only reads a directory that contains another mount, as a backup service does. The
+// source itself does not count, because a service mounts that for its code.
+func (c *converter) readsAbove(outer, inner types.ServiceVolumeConfig) bool {
+	dir := filepath.ToSlash(outer.Source)
+	return outer.ReadOnly && outer.Type == types.VolumeTypeBind && inner.Type == types.VolumeTypeBind &&
+		below(filepath.ToSlash(inner.Source), dir) && !below(filepath.ToSlash(c.dir), dir)
 }
 
 // arguments returns the command of a database without the name of its program.

@@ -91,7 +91,7 @@ func (c *converter) decideOutside(source string, p *hostPath) {
 			"instead; an entry for that target in %s replaces this one", p.service, p.host, why, p.target, c.overrideName())
 		return
 	}
-	p.volume = cmp.Or(above, c.freeVolume(strings.TrimPrefix(p.host, "~")))
+	p.volume, p.added = cmp.Or(above, c.freeVolume(strings.TrimPrefix(p.host, "~"))), true
 	c.memory.Volumes[p.host] = p.volume
 	what := "which starts EMPTY on the rack, and is not that directory of any machine"
 	if above != "" {
@@ -209,24 +209,39 @@ func unlike(source string) (why string) {
 	return why
 }
 
-// noteApart warns of each volume that lacks a directory which Docker would show in it.
+// noteApart reports each volume that lacks a directory which Docker would show in it.
 func (c *converter) noteApart() {
 	for _, dir := range sortedKeys(c.paths) {
-		outer := c.paths[dir]
 		for _, s := range c.services {
 			for _, v := range s.Volumes {
-				if outer.volume == "" || v.Type != types.VolumeTypeBind || v.Source == dir ||
-					!below(filepath.ToSlash(v.Source), filepath.ToSlash(dir)) {
-					continue
-				}
-				at, inner := c.in(outer.service, "volumes", outer.target), c.paths[v.Source]
-				if d := c.databases[s.Name]; d != nil && d.holdsData(v) {
-					c.warn(at, "the volume of %s does not have the data of the resource %s", outer.key(), s.Name)
-				} else if inner != nil && inner.volume != "" && !below(inner.volume, outer.volume) {
-					c.warn(at, "the volume of %s does not have the files of %s, which was deployed before it, and stays "+
-						"the volume %s", outer.key(), inner.key(), inner.volume)
+				if c.paths[dir].volume != "" && v.Type == types.VolumeTypeBind && v.Source != dir &&
+					below(filepath.ToSlash(v.Source), filepath.ToSlash(dir)) {
+					c.checkInside(dir, s.Name, v)
 				}
 			}
 		}
+	}
+}
+
+// checkInside reports a mount of a service whose files are not in the volume of the directory dir above it. It refuses
+// a new volume that is there to show them, because the rack cannot move data that an earlier deployment has placed.
+func (c *converter) checkInside(dir, service string, v types.ServiceVolumeConfig) {
+	outer, inner := c.paths[dir], c.paths[v.Source]
+	at := c.in(outer.service, "volumes", outer.target)
+	isNew := outer.added && !below(filepath.ToSlash(c.dir), filepath.ToSlash(dir))
+	d := c.databases[service]
+	switch database := d != nil && d.holdsData(v); {
+	case database && isNew && outer.writer == "":
+		c.problem(at, "service %s: the volume of %s would not have the data of %s, which was deployed as a resource, and "+
+			"which the rack backs up. Mount only the other directories in it", outer.service, outer.key(), service)
+	case database:
+		c.warn(at, "the volume of %s does not have the data of the resource %s", outer.key(), service)
+	case inner == nil || inner.volume == "" || below(inner.volume, outer.volume):
+	case isNew && slices.ContainsFunc(outer.users, func(user string) bool { return !slices.Contains(inner.users, user) }):
+		c.problem(at, "the volume of %s would not have the files of %s, which was deployed before it, and stays the "+
+			"volume %s. Mount %[2]s too, in each service that mounts %[1]s", outer.key(), inner.key(), inner.volume)
+	default:
+		c.warn(at, "the volume of %s does not have the files of %s, which was deployed before it, and stays "+
+			"the volume %s", outer.key(), inner.key(), inner.volume)
 	}
 }

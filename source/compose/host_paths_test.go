@@ -128,3 +128,22 @@ func TestADatabaseInADirectoryOfTheHost(t *testing.T) {
 	d = deploy(t, Options{Dir: project(t, "services:\n  web: {image: web, volumes: [~/app/db/:/db]}\n"+db)})
 	contains(t, d.Manifest, "app-db:/db", "app-db:/data")
 }
+
+// TestABackupServiceSeesTheDataThatItMounts, or is refused if an earlier deployment has put the data elsewhere.
+func TestABackupServiceSeesTheDataThatItMounts(t *testing.T) {
+	newHome(t, "")
+	const (
+		app    = "services:\n  web: {image: web, volumes: [~/app/files:/files]}\n"
+		db     = "  db: {image: redis, volumes: [~/app/db:/data]}\n"
+		backup = "  backup: {image: restic, volumes: ['~/app:/all:ro']}\n"
+	)
+	d := deploy(t, Options{Dir: project(t, app+db+backup)})
+	contains(t, d.Manifest, "app:/all:ro", "app/db:/data", "app/files:/files")
+
+	first := deploy(t, Options{Dir: project(t, app+db)})
+	contains(t, failure(t, first.next(project(t, app+db+backup))),
+		"would not have the data of db", "would not have the files of ~/app/files")
+	both := strings.Replace(backup, "]", ", '~/app/files:/all/files:ro']", 1)
+	first = deploy(t, Options{Dir: project(t, app)})
+	contains(t, deploy(t, first.next(project(t, app+both))).Manifest, "app-files:/all/files:ro")
+}

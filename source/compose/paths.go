@@ -25,6 +25,7 @@ type hostPath struct {
 	volume   string   // its name, and perhaps a directory in it; "" for files
 	written  bool     // a service may write to it
 	empty    bool     // it is a volume that nothing can fill
+	added    bool     // this deployment makes it a volume
 	users    []string // the services that mount it, without resources
 	// The first mount of it, for messages.
 	service, target string

@@ -34,7 +34,7 @@ func volumeName(place string) string {
 func (c *converter) newVolume(at place, p *hostPath, found content, above string) {
 	wasFiles := slices.Contains(c.memory.Files, p.key())
 	needed := found.isFile || wasFiles || p.rel == "."
-	p.volume = c.freeVolume(p.rel)
+	p.volume, p.added = c.freeVolume(p.rel), true
 	switch {
 	case above != "":
 		p.volume = above
