@@ -86,13 +86,7 @@ func (k Kind) Unchosen(chosen, has map[string]string) (notes []string) {
 	}
 	switch version, tools := has["version"], k.Default("version"); {
 	case k.Service == Cache:
-		note(BackupDays, "0", "AWS takes no snapshots of it")
 		note(Eviction, EvictionAtAWS, "when it is full, it evicts keys that have an expiry, which can corrupt job queues")
-	case k.Service == Files && has[FileBackups] == "" && chosen[FileBackups] == "": // the keys may not read it
-		notes = append(notes, "it was created without backups; write "+FileBackups+": true in its options to change that, "+
-			"or false to keep it")
-	case k.Service == Files:
-		note(FileBackups, "false", "AWS takes no backups of it")
 	case k.Service == RDS && version != "" && cmp.Or(chosen["version"], tools) == tools:
 		if less(tools, version) {
 			notes = append(notes, fmt.Sprintf("AWS runs %s %s, but the default client tools are for %s, so exports may "+
@@ -103,4 +97,16 @@ func (k Kind) Unchosen(chosen, has map[string]string) (notes []string) {
 			"parameterGroupName": chosen["parameterGroupName"], ExtendedSupport: has[ExtendedSupport]})...)
 	}
 	return notes
+}
+
+// NoBackups returns the option that turns on the backups of a resource, and the value that it has now, if AWS takes
+// none although nobody has chosen that. Otherwise option is "". chosen and has are as for Unchosen.
+func (k Kind) NoBackups(chosen, has map[string]string) (option, off string) {
+	switch {
+	case (k.Service == Cache || k.Service == RDS) && chosen[BackupDays] == "" && has[BackupDays] == "0":
+		return BackupDays, "0"
+	case k.Service == Files && chosen[FileBackups] == "" && has[FileBackups] != "true": // the keys may not read it
+		return FileBackups, "false"
+	}
+	return "", ""
 }

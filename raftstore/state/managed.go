@@ -68,11 +68,24 @@ func (r *ManagedResource) Notes(wishes map[string]string) []string {
 	if !r.Usable() {
 		return nil
 	}
-	chosen := map[string]string{}
-	maps.Copy(chosen, r.Options)
-	maps.Copy(chosen, wishes)
 	kind, _ := managed.KindOf(r.Type, "")
-	return kind.Unchosen(chosen, r.Observed)
+	return kind.Unchosen(r.chosen(wishes), r.Observed)
+}
+
+// NoBackups is managed.Kind.NoBackups for a resource that is in use. wishes are the options of its manifest.
+func (r *ManagedResource) NoBackups(wishes map[string]string) (option, off string) {
+	if !r.Usable() {
+		return "", ""
+	}
+	kind, _ := managed.KindOf(r.Type, "")
+	return kind.NoBackups(r.chosen(wishes), r.Observed)
+}
+
+func (r *ManagedResource) chosen(wishes map[string]string) map[string]string {
+	all := map[string]string{}
+	maps.Copy(all, r.Options)
+	maps.Copy(all, wishes)
+	return all
 }
 
 // Arrives reports whether a database is to get its data from somewhere else, and AWS has not accepted all of that yet.

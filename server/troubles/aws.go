@@ -2,8 +2,11 @@ package troubles
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"slipway/api"
+	"slipway/api/managed"
 	"slipway/raftstore/state"
 )
 
@@ -50,6 +53,7 @@ func atAWS(r *state.ManagedResource) string {
 // aws finds the resources of an app for which AWS refuses a call, or that it has lost, and variables that it withholds.
 func (s *search) aws(a *api.App) {
 	s.resourcesAtAWS(a.Name)
+	s.backupsAtAWS(a)
 	if values := s.cloudIndex().values[a.Name]; values != nil && values.Born.Equal(a.Created) {
 		s.add(api.Trouble{
 			Kind: api.TroubleAWS, App: a.Name, Object: "variables", State: "refused",
@@ -59,7 +63,34 @@ func (s *search) aws(a *api.App) {
 	}
 }
 
-// orphansAtAWS finds the same for the resources of deleted apps, which cost money until they are gone.
+// backupsAtAWS finds the resources of an app that AWS does not back up, although nobody has chosen that. They were
+// imported, or created by an older version. The rack does not turn backups on by itself, because AWS charges for them,
+// and restarts a database to begin.
+func (s *search) backupsAtAWS(a *api.App) {
+	cloud, account := s.v.Cloud()
+	release, active := s.v.Release(a.Release)
+	if !account || !active || s.v.Format() < state.FormatV07 { // an unfinished upgrade raises no alerts
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(release.Managed)) {
+		r := cloud.Find(a, name)
+		option, off := r.NoBackups(release.Managed[name])
+		if option == "" || atAWS(r) != "" {
+			continue
+		}
+		kind, _ := managed.KindOf(r.Type, "")
+		s.add(api.Trouble{
+			Kind: api.TroubleAWS, App: a.Name, Object: r.ID, State: "unprotected",
+			Summary:  fmt.Sprintf("%s has no backups at AWS", name),
+			Evidence: []string{fmt.Sprintf("%s %s does not have the option %s turned on", r.Type, r.ID, option)},
+			Advice: fmt.Sprintf("Set %s: %s in its options and deploy, or set %s to do without backups.", option,
+				kind.Default(option), off),
+			Next: []string{command(a.Name, "resources")},
+		})
+	}
+}
+
+// orphansAtAWS finds the problems of the resources of deleted apps, which cost money until they are gone.
 func (s *search) orphansAtAWS() { s.resourcesAtAWS("") }
 
 func (s *search) resourcesAtAWS(app api.AppName) {

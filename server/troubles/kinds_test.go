@@ -409,6 +409,28 @@ func TestAWSRefuses(t *testing.T) {
 	r.says(r.want("aws/shop-db refused")[0], "slipway rack aws")
 }
 
+func TestMissingBackupsAtAWS(t *testing.T) {
+	r := running(t)
+	a, _ := r.State.View().App("shop")
+	files := &state.ManagedResource{Resource: managed.Resource{App: "shop", Name: "files", Type: "efs"}, Born: a.Created}
+	r.apply(state.SetAccount{Account: managed.Account{Region: "eu-west-1"}},
+		state.MoveResource{ID: "shop-files", To: managed.Creating, New: files, Asks: true},
+		state.NoteResource{ID: "shop-files", State: "available", Accepted: true},
+		state.MoveResource{ID: "shop-files", From: managed.Creating, To: managed.Ready, Address: "files.test"})
+	deploy := func(id, backups string) {
+		active, _ := r.State.View().Release(a.Release)
+		next := api.Release{ID: api.ReleaseID(id), App: "shop", Build: active.Build, Services: active.Services,
+			Managed: map[api.ResourceName]map[string]string{"files": {"type": "efs", managed.FileBackups: backups}}}
+		r.apply(state.CreateRelease{Release: next},
+			state.CreateDeployment{Deployment: api.Deployment{ID: api.DeploymentID(id), App: "shop", Release: next.ID}})
+		r.do("run 2m")
+	}
+	deploy("unchosen", "")
+	r.says(r.want("aws/shop/shop-files unprotected")[0], "files has no backups at AWS", "automaticBackups: true")
+	deploy("declined", "false")
+	r.want()
+}
+
 func TestProviderFails(t *testing.T) {
 	r := running(t)
 	r.apply(state.SetGrowth{Pool: "default", Growth: &pools.Growth{Provider: pools.Command, Program: "/usr/lib/machines", Max: 3,

@@ -34,6 +34,14 @@ func (o *one) notes(wants ...string) {
 	}
 }
 
+// lacksBackups checks which option would turn on the backups that nobody has declined; "" for none.
+func (o *one) lacksBackups(want string) {
+	o.t.Helper()
+	if got, _ := o.record().NoBackups(nil); got != want {
+		o.t.Errorf("%s lacks the option %q, want %q", o.kind, got, want)
+	}
+}
+
 // TestNothingIsLeftToAWS: a resource without options gets what the rack promises, although the defaults of AWS differ.
 func TestNothingIsLeftToAWS(t *testing.T) {
 	const extended = " EngineLifecycleSupport=open-source-rds-extended-support"
@@ -47,6 +55,7 @@ func TestNothingIsLeftToAWS(t *testing.T) {
 	} {
 		withOne(t, kind, "", func(o *one) {
 			o.has(values)
+			o.lacksBackups("")
 			o.sent("")
 		})
 	}
@@ -130,11 +139,13 @@ func withOld(t *testing.T, kind string, policy func(string) awsfake.Fault, test 
 func TestOldResourcesStayAsTheyAre(t *testing.T) {
 	withOld(t, "elasticache-valkey", nil, func(o *one) {
 		o.has("EngineVersion=9.0 SnapshotRetentionLimit=0 maxmemory-policy=volatile-lru")
-		o.notes("write backupRetentionPeriod: 7", "write maxmemoryPolicy: noeviction")
+		o.lacksBackups(managed.BackupDays)
+		o.notes("write maxmemoryPolicy: noeviction")
 		address := o.record().Address
 		o.deploy("backupRetentionPeriod=7 maxmemoryPolicy=noeviction")
 		o.has("EngineVersion=9.0 SnapshotRetentionLimit=7 maxmemory-policy=noeviction")
 		o.notes()
+		o.lacksBackups("")
 		if r := o.record(); r.Address != address || r.Problem != "" || o.cloud.Created() != 1 {
 			t.Errorf("after opting in: %+v", r)
 		}
@@ -154,10 +165,10 @@ func TestOldResourcesStayAsTheyAre(t *testing.T) {
 		o.has("EngineVersion=11.8.3")
 	})
 	withOld(t, "efs", nil, func(o *one) {
-		o.notes("write automaticBackups: true")
+		o.lacksBackups(managed.FileBackups)
 		o.deploy("automaticBackups=true")
 		o.has("Backup=ENABLED")
-		o.notes()
+		o.lacksBackups("")
 	})
 }
 
@@ -186,7 +197,7 @@ func TestThePolicyOfAnOlderVersion(t *testing.T) {
 		})
 	}
 	withOld(t, "efs", oldPolicy, func(o *one) {
-		o.notes("write automaticBackups: true")
+		o.lacksBackups(managed.FileBackups)
 		o.deploy("automaticBackups=true")
 		names(o, "elasticfilesystem:PutBackupPolicy")
 	})
