@@ -143,6 +143,10 @@ func namedValues(what string, args []string) (map[string]string, error) {
 }
 
 func (s CLI) runJob(ctx context.Context, rack *client.Client, app api.AppName, f *jobFlags, dir string) (err error) {
+	if shell.InputGiven(s.In) {
+		return shell.Usage("no job was started, because a job does not receive standard input; " +
+			"to pipe data into a command, use: slipway run")
+	}
 	if dir != "" {
 		err = s.CheckGuess(ctx, rack, app, ".")
 	}
@@ -164,7 +168,11 @@ func (s CLI) runJob(ctx context.Context, rack *client.Client, app api.AppName, f
 		fmt.Fprintf(s.Err, "job %s exists already with this key, created %s; nothing new runs\n", j.ID, s.Ago(j.Created))
 	}
 	if !s.warnOfInput() {
-		defer s.warnOfInput() // the program that writes to the pipe may be slow
+		defer func() { // the program that writes to the pipe may be slow
+			if s.warnOfInput() && shell.InputGiven(s.In) {
+				err = cmp.Or[error](err, &shell.ExitError{Code: shell.ExitFailure})
+			}
+		}()
 	}
 	if f.detach {
 		return s.Print(j, func() error { return s.Println(string(j.ID)) })
