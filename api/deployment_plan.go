@@ -26,11 +26,20 @@ type DeploymentPlan struct {
 	Dropped []string `json:"dropped,omitempty" since:"16"`
 	// Breaks lists the running services that have failed on the new schema in an earlier rehearsal of the same hooks.
 	Breaks []ServiceName `json:"breaks,omitempty" since:"16"`
+	// Switches says what databases lose because they switch to a standby, such as the rows of unlogged tables.
+	Switches []PlannedSwitch `json:"switches,omitempty" since:"16"`
 	// Confirmed means that the plan may go ahead with its losses: somebody has agreed to them, the app's data is
 	// disposable, or it is a rollback.
 	Confirmed bool `json:"confirmed,omitzero" since:"14"`
 	// AcceptsAll means that the consent also covers what the deployment's own rehearsal finds.
 	AcceptsAll bool `json:"accepts_all,omitzero" since:"16"`
+}
+
+// PlannedSwitch is one thing that a database loses when a deployment makes its standby take over.
+type PlannedSwitch struct {
+	Resource ResourceName `json:"resource,omitempty" since:"16"`
+	// Loss is a sentence, such as "the replication slot cdc is lost".
+	Loss string `json:"loss,omitempty" since:"16"`
 }
 
 // PlanAction is what a deployment does to a part of an app. Later versions may add actions.
@@ -136,7 +145,8 @@ func (p *DeploymentPlan) dataWith(action PlanAction) []PlannedData {
 
 // Destructive reports whether the plan needs consent: it detaches, unmounts or discards data, removes the last public
 // service, drops a cron job or another change that nobody has removed, runs a guessed hook on a live app for the first
-// time, or runs a migration that a rehearsal has found unsafe. p may be nil.
+// time, runs a migration that a rehearsal has found unsafe, or switches a database to a standby that lacks some of its
+// data. p may be nil.
 func (p *DeploymentPlan) Destructive() bool { return p.Losses() != "" }
 
 // Losses describes why a plan is destructive, in words that follow "this deployment"; "" if it is not.
@@ -173,6 +183,9 @@ func (p *DeploymentPlan) Losses() string {
 	if len(p.Breaks) > 0 {
 		parts = append(parts,
 			"runs a migration that broke the running release of "+joinServices(p.Breaks)+" in a rehearsal")
+	}
+	for _, s := range p.Switches {
+		parts = append(parts, fmt.Sprintf("switches %s to a standby, so %s", s.Resource, s.Loss))
 	}
 	return strings.Join(parts, ", and ")
 }
@@ -230,6 +243,9 @@ func (p *DeploymentPlan) Consent() Consent {
 	for _, name := range p.Breaks {
 		losses = append(losses, fmt.Sprintf("breaks %q", name))
 	}
+	for _, s := range p.Switches {
+		losses = append(losses, fmt.Sprintf("switch %q %q", s.Resource, s.Loss))
+	}
 	slices.Sort(losses)
 	return Consent(fmt.Sprintf("%.12x", sha256.Sum256([]byte(strings.Join(losses, "\n")))))
 }
@@ -263,6 +279,9 @@ func (p *DeploymentPlan) Lines() (lines []PlanLine) {
 	}
 	for _, change := range p.Dropped {
 		lines = append(lines, PlanLine{PlanRemove, "own change", change})
+	}
+	for _, s := range p.Switches {
+		lines = append(lines, PlanLine{PlanDiscard, string(s.Resource), "it switches to a standby, and " + s.Loss})
 	}
 	for _, name := range p.Breaks {
 		lines = append(lines, PlanLine{PlanDowntime, string(name), "it failed on the new schema in a rehearsal"})

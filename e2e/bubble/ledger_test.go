@@ -287,6 +287,7 @@ func (l *ledger) command(ctx context.Context, c *container, p *fake.Process) int
 	case copies, counts:
 		return l.copyToAWS(ctx, c, p, script == copies)
 	case tools.Ready, tools.Extensions, tools.Available, tools.Obstacles, tools.Carry, tools.Adopt:
+	case tools.Losses: // it has no unlogged tables and no replication slots
 	case tools.Backup:
 		var failsAfter time.Duration
 		l.with(func() { failsAfter = l.dumpFailsAfter })

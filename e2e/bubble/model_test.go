@@ -137,7 +137,7 @@ func migrate(p *fake.Process, version string) error {
 // postgres simulates the client programs of PostgreSQL, as the tools of the type call them.
 func postgres(ctx context.Context, p *fake.Process, env map[string]string, script string) int {
 	switch tools := engines.Of("postgres").Tools(); {
-	case script == tools.Ready, script == tools.Obstacles:
+	case script == tools.Ready, script == tools.Obstacles, script == tools.Losses:
 	case strings.Contains(script, "read -r line"):
 		return between(ctx, p, script)
 	case strings.Contains(script, "exec pg_dump"), strings.Contains(script, "backup_database"):

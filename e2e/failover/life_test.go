@@ -15,15 +15,15 @@ import (
 )
 
 // deploy deploys the ledger with other options, and returns the output and the exit code.
-func (r *rack) deploy(options string) (string, int) {
+func (r *rack) deploy(options string, flags ...string) (string, int) {
 	r.T.Helper()
 	r.write("slipway.yml", r.manifest(options))
-	return r.Slipway("deploy", r.source, "-a", app)
+	return r.Slipway(append([]string{"deploy", r.source, "-a", app}, flags...)...)
 }
 
-func (r *rack) mustDeploy(options string) string {
+func (r *rack) mustDeploy(options string, flags ...string) string {
 	r.T.Helper()
-	out, code := r.deploy(options)
+	out, code := r.deploy(options, flags...)
 	if code != 0 {
 		r.T.Fatalf("the deployment with %s has failed:\n%s", options, out)
 	}
@@ -33,7 +33,7 @@ func (r *rack) mustDeploy(options string) string {
 // restart restarts the database. When the command ends, the primary must be on another node than before.
 func (r *rack) restart(before api.VolumeStatus) {
 	r.T.Helper()
-	r.Must("restart", "resource-database", "-a", app)
+	r.Must("restart", "resource-database", "--yes", "-a", app)
 	now, err := r.Resource(r.T.Context(), app, "database")
 	if err != nil || now.Status != "running" || now.Node == before.Current.NodeName {
 		r.T.Fatalf("after its restart the database is %s on %q, and was on %s: %v", now.Status, now.Node,

@@ -144,7 +144,11 @@ func TestASwitchSaysWhatItLoses(t *testing.T) {
 	if code == 0 || strings.Contains(out, "work_mem") || strings.Contains(out, "table empty") {
 		t.Errorf("without a yes, the move ends with %d:\n%s", code, out)
 	}
-	r.mentions(r.mustDeploy("mem: 160, durable: true, settings: wal_level=logical"), "switches to a standby", "slot cdc")
+	if out, code = r.Slipway("restart", "database", "-a", app); code != 3 {
+		t.Errorf("without a yes, the restart ends with %d:\n%s", code, out)
+	}
+	r.mentions(r.mustDeploy("mem: 160, durable: true, settings: wal_level=logical", "--yes"),
+		"switches to a standby", "slot cdc")
 	if now := r.whole(3); now.Current.Node == v.Current.Node || r.query("SHOW work_mem") != "77MB" {
 		t.Errorf("on node %s, work_mem is %s", now.Current.NodeName, r.query("SHOW work_mem"))
 	}

@@ -252,7 +252,7 @@ func askRestart(l *call) (*form, error) {
 	return &form{
 		Title: "Restart " + string(s.Name), Label: "Restart", Back: l.at(""), Tab: "app",
 		Says:    "This replaces the service's copies a few at a time, just as a deployment does.",
-		Command: l.command("restart %s", s.Name),
+		Command: l.command("restart %s", s.Name), Anyway: "Restart anyway",
 		do: func() (outcome, error) {
 			return said(fmt.Sprintf("Restarting %s.", s.Name), l.rack.Restart(l, l.app(), s.Name))
 		},

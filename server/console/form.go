@@ -24,6 +24,8 @@ type form struct {
 	Fields []field
 	// Confirm is the name that the user must type, because data are at stake.
 	Confirm string
+	// Anyway labels the box that accepts a loss for which the rack wants consent; "" for that of a deployment.
+	Anyway string
 	// Label is that of the button, and Also that of a second one; see call.also. Busy is what a user reads meanwhile.
 	Label, Also, Busy string
 	Danger            bool

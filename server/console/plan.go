@@ -54,7 +54,7 @@ func (f *form) askConsent(err error) {
 	}
 	f.Danger = true
 	f.Fields = append([]field{
-		{Name: "accept", Kind: "checkbox", Label: "Deploy anyway"},
+		{Name: "accept", Kind: "checkbox", Label: cmp.Or(f.Anyway, "Deploy anyway")},
 		{Name: "consent", Kind: "hidden", Value: api.ObjectOf(err)},
 	}, f.Fields...)
 }

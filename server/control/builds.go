@@ -162,7 +162,7 @@ func (s *Server) checkBuild(
 		build.Options.Consent = releases.StoredConsent(cmp.Or(build.Options.Consent, pb.Consent(ctx)))
 	}
 	if err == nil && build.Options.Promote {
-		err = s.reviewBuild(v, a, build, r)
+		err = s.reviewBuild(ctx, v, a, build, r)
 	}
 	return v, build, err
 }

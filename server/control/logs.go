@@ -457,7 +457,7 @@ func (s *Server) WatchBuild(r *pb.WatchBuildRequest, stream grpc.ServerStreaming
 			return err
 		}
 	}
-	last, err := s.buildNotes(ctx, b)
+	last, err := s.buildNotes(b)
 	if err == nil && len(last) > 0 {
 		err = linesToClient(sender(stream.Send))(last)
 	}

@@ -63,6 +63,7 @@ func (s *Server) connect() {
 	s.releases = releases.New(releases.Config{
 		Store: c.Store, Secrets: s.secrets, Now: c.Now, Log: c.Log,
 		AllowPrivileged: c.AllowPrivileged, ImageEnv: c.ImageEnv, ImageVolumes: c.ImageVolumes,
+		SwitchLosses: s.switchLosses,
 	})
 	s.content = &builds.Content{
 		Objects: c.Objects, Images: c.Images, SpreadImage: c.SpreadImage, CopyImage: c.CopyImage, Log: c.Log,

@@ -12,7 +12,9 @@ import (
 
 // reviewBuild refuses a build whose deployment needs consent, so that nobody waits for a build to be asked. The
 // deployment is reviewed again when the build ends.
-func (s *Server) reviewBuild(v *state.View, a *api.App, b *api.Build, r *pb.CreateBuildRequest) error {
+func (s *Server) reviewBuild(
+	ctx context.Context, v *state.View, a *api.App, b *api.Build, r *pb.CreateBuildRequest,
+) error {
 	if a.Deployment == "" {
 		return nil
 	}
@@ -20,7 +22,7 @@ func (s *Server) reviewBuild(v *state.View, a *api.App, b *api.Build, r *pb.Crea
 	if err != nil {
 		return err
 	}
-	_, _, err = releases.Review(v, next, b.Options.Consent)
+	_, _, err = releases.Review(v, s.releases.WithSwitches(ctx, v, next), b.Options.Consent)
 	return err
 }
 
@@ -68,7 +70,7 @@ func (s *Server) dryRun(ctx context.Context, v *state.View, r *pb.WhatIfRequest)
 	if err != nil {
 		return nil, err
 	}
-	return releases.Plan(v, next), nil
+	return releases.Plan(v, s.releases.WithSwitches(ctx, v, next)), nil
 }
 
 // undeletePlan returns the plan for starting a deleted app again; nil if it has no release to start.

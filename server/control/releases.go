@@ -49,7 +49,7 @@ func (s *Server) GetRelease(ctx context.Context, r *pb.ObjectRequest) (*api.Rele
 	if run := v.FailedGitRun(a); run != nil {
 		info.FailedCommit = &api.Commit{Hash: run.Commit, Title: run.Title, Author: run.Author}
 	}
-	if info.Notes, err = s.deployNotes(ctx, release); err != nil || release.Manifest == "" {
+	if info.Notes, err = s.releases.Notes(release); err != nil || release.Manifest == "" {
 		return document(info, err)
 	}
 	read, err := s.releases.Summarize(release)
@@ -155,7 +155,7 @@ func (s *Server) deploy(
 		req.consent = api.ConsentAsk
 	}
 	v = s.cfg.Store.View()
-	next := releases.Candidate{Release: release, Back: cmd.AtOnce}
+	next := s.releases.WithSwitches(ctx, v, releases.Candidate{Release: release, Back: cmd.AtOnce})
 	if cmd.Deployment.Plan, _, err = releases.Review(v, next, req.consent); err != nil {
 		return nil, err
 	}

@@ -215,6 +215,9 @@ func (s *Server) Restart(ctx context.Context, r *pb.ServiceRequest) error {
 	req := s.request(ctx, r.GetRequestId())
 	for i := range services {
 		key := api.ServiceKey{App: a.Name, Service: services[i].Name}
+		if err := s.confirmSwitch(ctx, req, key); err != nil { // a database is only ever restarted alone
+			return err
+		}
 		if _, err := s.propose(ctx, req, "restart/"+string(key.Service), state.RestartService{Key: key}); err != nil {
 			return err
 		}

@@ -188,7 +188,8 @@ func (rn *Runner) Describe(ctx context.Context, v *state.View, a *api.App, p *st
 		return err
 	}
 	rn.describeServices(v, a, p, r)
-	p.Plan, p.Unconfirmed, err = releases.Review(v, rb.expected(candidate(&cmd, r)), p.Consent)
+	next := rn.cfg.Releases.WithSwitches(ctx, v, rb.expected(candidate(&cmd, r)))
+	p.Plan, p.Unconfirmed, err = releases.Review(v, next, p.Consent)
 	rb.announce(p)
 	return err
 }

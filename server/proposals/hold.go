@@ -42,7 +42,7 @@ func (rn *Runner) HoldBuild(ctx context.Context, b *api.Build, end state.EndBuil
 	}
 	held = held || rb != nil
 	next := rb.expected(releases.Candidate{Release: end.Release, Images: end.Images})
-	plan, unconfirmed, err := releases.Review(v, next, b.Options.Consent)
+	plan, unconfirmed, err := releases.Review(v, rn.cfg.Releases.WithSwitches(ctx, v, next), b.Options.Consent)
 	unconfirmed = unconfirmed || err != nil // the losses have changed during the build, and nobody is there to ask
 	if !held && !unconfirmed {
 		end.Deployment.Plan = plan

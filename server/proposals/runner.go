@@ -283,7 +283,8 @@ func (rn *Runner) carryOut(ctx context.Context, v *state.View, a *api.App, p *st
 		r = cmd.Release
 	}
 	if err == nil && r != nil {
-		cmd.Deployment.Deployment.Plan, err = finalPlan(v, p, candidate(&cmd, r))
+		next := rn.cfg.Releases.WithSwitches(ctx, v, candidate(&cmd, r))
+		cmd.Deployment.Deployment.Plan, err = finalPlan(v, p, next)
 		rb.mark(cmd.Deployment.Deployment.Plan, true)
 	}
 	if origin, ok := v.Build(p.Build); err == nil && ok && p.Change.Kind == api.ProposePromotion {

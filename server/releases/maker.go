@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/raftstore/state"
 	"slipway/server/secrets"
 	"slipway/server/term"
 )
@@ -26,6 +27,8 @@ type Config struct {
 	ImageEnv func(ctx context.Context, repo, digest string) ([]string, error)
 	// ImageVolumes returns the volumes that an image declares, sorted by path and without names. It may be nil.
 	ImageVolumes func(ctx context.Context, image api.Image) ([]api.Volume, error)
+	// SwitchLosses asks a database what it would lose if a standby took over, one sentence each. It may be nil.
+	SwitchLosses func(ctx context.Context, v *state.View, database api.ServiceKey) []string
 }
 
 // Maker makes and reads releases. It is safe for concurrent use.

@@ -23,6 +23,8 @@ type Candidate struct {
 	Back bool
 	// Volumes are the records of a deleted app that comes back.
 	Volumes []*api.VolumeRecord
+	// switches are the answers of its databases; see Maker.WithSwitches.
+	switches []api.PlannedSwitch
 }
 
 // build returns the build of a candidate, which is empty if the rack no longer has it.
@@ -35,7 +37,7 @@ func (c Candidate) build(v *state.View) *api.Build {
 //
 // If another deployment is in progress, the app runs parts of two releases, and the plan covers both.
 func Plan(v *state.View, next Candidate) *api.DeploymentPlan {
-	plan := &api.DeploymentPlan{}
+	plan := &api.DeploymentPlan{Switches: next.switches}
 	var running []*api.Release
 	if a, ok := v.App(next.Release.App); ok {
 		plan.From = a.Release

@@ -72,6 +72,9 @@ func effectOnData(plan *api.DeploymentPlan) string {
 	if len(plan.Breaks) > 0 {
 		return "the app may fail until the new release is ready, and a rollback does not undo the migration"
 	}
+	if len(plan.Switches) > 0 {
+		return "a rollback does not bring that back"
+	}
 	if len(plan.Discarded()) > 0 {
 		return "the node keeps such files for only a day"
 	}

@@ -48,6 +48,9 @@ func (s CLI) withConsent(ctx context.Context, call func(context.Context) error) 
 	}
 }
 
+// confirmed returns the context for a call whose losses the command has listed, and the user has accepted.
+func confirmed(ctx context.Context) context.Context { return client.WithConsent(ctx, api.ConsentAll) }
+
 // dryRun prints the plan for deploying a directory.
 func (s CLI) dryRun(ctx context.Context, rack *client.Client, app api.AppName, dir string, f *BuildFlags) error {
 	changes, err := portChange(f.port)

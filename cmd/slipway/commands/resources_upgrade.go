@@ -51,7 +51,7 @@ func (s CLI) upgradeResourceCommand() *cobra.Command {
 						return err
 					}
 				}
-				begun, err := rack.UpgradeResource(ctx, app, r.Name, version, image)
+				begun, err := rack.UpgradeResource(confirmed(ctx), app, r.Name, version, image)
 				if err != nil {
 					return err
 				}

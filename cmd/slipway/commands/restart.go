@@ -43,6 +43,10 @@ func (s CLI) restart(ctx context.Context, c shell.Call, service api.ServiceName,
 		if err := s.Confirm(ctx, fmt.Sprintf("Restart %s?", service)); err != nil {
 			return err
 		}
+		yes = true
+	}
+	if yes {
+		ctx = confirmed(ctx)
 	}
 	err := s.Step("Restarting "+cmp.Or(string(service), string(c.App)), func() (string, error) {
 		old, err := s.copiesOf(ctx, c.Rack, c.App, service)

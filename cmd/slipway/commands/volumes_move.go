@@ -46,7 +46,7 @@ func (s CLI) moveVolume(ctx context.Context, c shell.Call, node string, yes bool
 		}
 	}
 	err = s.LongStep("Moving "+owner, func(line *shell.Activity) (string, error) {
-		begun, err := c.Rack.MoveVolume(ctx, v.App, v.ID, node)
+		begun, err := c.Rack.MoveVolume(confirmed(ctx), v.App, v.ID, node)
 		if err != nil {
 			return "", err
 		}

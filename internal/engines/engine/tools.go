@@ -96,6 +96,14 @@ func (t Tools) LossesOf(c Change) string {
 	return "change=" + string(c) + "\n" + t.Losses
 }
 
+// LastingLossesOf is LossesOf without what the change rebuilds by itself, such as materialized views.
+func (t Tools) LastingLossesOf(c Change) string {
+	if t.Losses == "" {
+		return ""
+	}
+	return "lasting=yes\n" + t.LossesOf(c)
+}
+
 // ReplacingImport returns Import for a new server that is thrown away after a failure, so the script need not undo
 // anything. It first drops what init scripts have put into the app's database.
 func (t Tools) ReplacingImport() string { return "disposable=yes from_empty=yes\n" + t.Import }

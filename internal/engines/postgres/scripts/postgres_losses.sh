@@ -1,6 +1,7 @@
 # This is the one list of what a database leaves behind when it gets other data files. $change says how it gets them.
 neutral
 change=${change:-standby}
+# If $lasting is yes, it leaves out what the change rebuilds by itself.
 slots="FROM pg_replication_slots WHERE NOT temporary AND slot_name <> 'slipway_archive' ORDER BY slot_name"
 
 # What all standbys have is not lost. They get the WAL, and from the rack some more; see scripts/inherit.sh of package
@@ -43,13 +44,13 @@ END
 
 # The log has no rows of unlogged tables. A dump has no rows of materialized views, and creates subscriptions disabled.
 database_losses() {
-	on "$1" -v change="$change" <<'END'
+	on "$1" -v change="$change" -v lasting="${lasting:-no}" <<'END'
 SELECT regexp_replace(format(loss, name, current_database()), '\s', ' ', 'g') FROM (
 	SELECT 'the unlogged table %s of database %s becomes empty', oid::regclass::text FROM pg_class
 	WHERE :'change' IN ('standby', 'point') AND relpersistence = 'u' AND relkind = 'r'
 		AND (pg_stat_file(pg_relation_filepath(oid), true)).size > 0
 	UNION ALL SELECT 'the materialized view %s of database %s is refreshed', oid::regclass::text FROM pg_class
-	WHERE :'change' IN ('backup', 'version') AND relkind = 'm' AND relispopulated
+	WHERE :'change' IN ('backup', 'version') AND relkind = 'm' AND relispopulated AND :'lasting' <> 'yes'
 	UNION ALL SELECT 'the subscription %s of database %s is disabled', subname::text FROM pg_subscription s, pg_database d
 	WHERE :'change' IN ('backup', 'version') AND subenabled AND d.oid = subdbid AND datname = current_database()
 ) l (loss, name) ORDER BY 1 LIMIT 20;
