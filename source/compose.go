@@ -59,7 +59,7 @@ func readCompose(ctx context.Context, s Terminal, r Request, file string) (m Man
 	if r.Alone && !r.FilesOnly { // nobody has the file in a repository, so the rack keeps its manifest
 		m.Held = &api.Held{Settled: true, Revision: cmp.Or(r.Known.Held, &api.Held{}).Revision}
 	}
-	return m, nil
+	return m, r.checkDebugging(m, newest.Env)
 }
 
 // withoutNewOverride leaves out an override file for development, unless the app already runs with it. with is the

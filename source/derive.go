@@ -39,7 +39,9 @@ func Derive(ctx context.Context, s Terminal, r Request) (m ManifestFile, err err
 	switch {
 	case err == nil:
 		held.SourceDate = options.Left
-		err = m.derive(r, p)
+		if err = r.checkExposures(p.Exposures); err == nil {
+			err = m.derive(r, p)
+		}
 	case held.Settled: // for example, a second program has appeared beside the one that runs
 		m.Warnings = []string{"this build reuses the last manifest and Dockerfile, because " + err.Error()}
 		held, err = edit.Change(held, r.Changes...)
@@ -66,6 +68,7 @@ func (r Request) lookOptions(ctx context.Context, s Terminal, held api.Held) det
 	o.WithoutFile = !r.WritesManifest
 	if held.Settled {
 		o.LiveResources = edit.ResourceTypes(held.Derived, held.Manifest)
+		o.LiveManifest = cmp.Or(held.Derived, held.Manifest)
 	}
 	isService := edit.Has(cmp.Or(held.Derived, held.Manifest), "services", detect.MongoName)
 	if held.Settled && (isService || edit.Has(held.Manifest, "resources", detect.MongoName)) {
@@ -133,6 +136,9 @@ func look(dir string, o detect.Options) (*detect.Proposal, error) {
 // derive brings m.Held up to date with a proposal, and makes the changes of the request.
 func (m *ManifestFile) derive(r Request, p *detect.Proposal) error {
 	withoutNewHook(p, *m.Held)
+	if r.WritesManifest {
+		p.Withhold()
+	}
 	before, derived, changes := *m.Held, p.Manifest(), r.Changes
 	held := before
 	switch {

@@ -17,7 +17,7 @@ type Request struct {
 	App       api.AppName
 	// Known is what the rack knows about the app's manifest; empty for a new app.
 	Known api.ManifestInfo
-	// Earlier returns the app's newest release. Only Compose files need it, and nil reads them as for a new app.
+	// Earlier returns the app's newest release. Few sources need it, and nil reads them as for a new app.
 	Earlier func() (Release, error) `json:"-"`
 	// Changes are the user's new changes to a manifest that the rack holds.
 	Changes []api.ManifestChange
@@ -25,6 +25,8 @@ type Request struct {
 	Upload, Alone bool
 	// Development means that the app runs for a developer, who may want a Compose file for development.
 	Development bool
+	// LocalRack means that the rack's apps are only reached from its own machine.
+	LocalRack bool
 	// FilesOnly refuses a source whose manifest the rack would have to hold.
 	FilesOnly bool
 	// WritesManifest means that a derived manifest will be saved as a file, so advice can refer to that file.

@@ -153,6 +153,8 @@ type converter struct {
 	ports     int            // how many are published
 	guessed   map[string]int // see App.Guessed
 
+	replaced map[[2]string]bool // the services and variables that replaceLocalhost has given a URL
+
 	bases map[*types.BuildConfig]map[string]string // see basesOf
 }
 
@@ -176,7 +178,8 @@ func read(ctx context.Context, o Options) (*App, error) {
 		configs: map[string]string{}, secrets: map[string]string{}, dotEnvOf: map[string]string{},
 		guessed: map[string]int{}, rooted: map[string]string{}, bases: map[*types.BuildConfig]map[string]string{},
 		contents: map[string]content{}, ignores: gitIgnores{root, map[string][]ignoreRule{}},
-		top: draft.New("generate", "resources", "volumes", "configs", "services", "balancers"),
+		replaced: map[[2]string]bool{},
+		top:      draft.New("generate", "resources", "volumes", "configs", "services", "balancers"),
 	}
 	model := c.load(ctx)
 	if err := c.failure(); err != nil {

@@ -42,7 +42,7 @@ var (
 	onThisHost = pattern.New(`^(https?://)?(localhost|127\.0\.0\.1)(?::(\d+))?(/|$)`)
 )
 
-// warnOfLocalhost names the variables that lead browsers to a port which a URL of the rack replaces.
+// warnOfLocalhost names the other variables that may lead browsers to a port which a URL of the rack replaces.
 func (c *converter) warnOfLocalhost(urls map[string]port) {
 	app := c.vars.environment()
 	for _, s := range c.services {
@@ -51,6 +51,9 @@ func (c *converter) warnOfLocalhost(urls map[string]port) {
 			value := app[name]
 			if text != nil {
 				value = c.vars.value(*text)
+			}
+			if c.replaced[[2]string{s.Name, name}] {
+				continue
 			}
 			m := onThisHost.FindStringSubmatch(value)
 			if m != nil && ownAddress.MatchString(name) && slices.ContainsFunc(sortedKeys(urls), func(of string) bool {

@@ -184,6 +184,7 @@ func (c *converter) publish() {
 	if len(urls) == 0 && len(c.databases) < len(c.services) {
 		c.note(place{}, "no service has a URL, because none publishes a port for HTTP; to give one a URL, add ports: [PORT]")
 	}
+	c.replaceLocalhost(urls)
 	c.warnOfLocalhost(urls)
 }
 

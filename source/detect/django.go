@@ -182,6 +182,7 @@ func (p *python) djangoInOwnImage(text string) {
 		p.lacks = "a server for the static files"
 		p.check("nothing serves the static files of Django; add the package whitenoise, or pages have no style")
 	}
+	p.checkDjangoDebugging(text)
 	if p.hasUploads() {
 		p.lacks = "a volume for uploads"
 		if !p.keepInPlace(p.ownMediaRoot(text), "uploads", "MEDIA_ROOT in "+p.settings) {

@@ -18,6 +18,8 @@ type declared struct {
 	env     map[string]string
 	ports   []int // for TCP; those of later instructions first
 	volumes []string
+	// exported are the names in env that processes get, as opposed to build arguments.
+	exported []string
 	// base is the image that it begins with, and name that of the stage.
 	base, name, workdir, user string
 	entrypoint, command       []string
@@ -86,7 +88,7 @@ func (d *declared) derive() *declared {
 	}
 	next := *d
 	next.env, next.ports, next.volumes = maps.Clone(d.env), slices.Clone(d.ports), slices.Clone(d.volumes)
-	next.copies = slices.Clone(d.copies)
+	next.copies, next.exported = slices.Clone(d.copies), slices.Clone(d.exported)
 	return &next
 }
 
@@ -123,7 +125,7 @@ func (d *declared) apply(command instructions.Command, expand func(string) strin
 	switch c := command.(type) {
 	case *instructions.EnvCommand:
 		for _, pair := range c.Env {
-			d.env[pair.Key] = expand(pair.Value)
+			d.env[pair.Key], d.exported = expand(pair.Value), append(d.exported, pair.Key)
 		}
 	case *instructions.ArgCommand:
 		for _, arg := range c.Args {

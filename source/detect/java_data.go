@@ -61,7 +61,7 @@ func (j *java) keepEmbedded() {
 	if found := compiled(address).FindStringSubmatch(url); found != nil && j.keepSQLite("the embedded database") {
 		j.set("SPRING_DATASOURCE_URL", found[1]+":"+dataDir+"/app.db"+found[2], "its file is in the volume")
 		j.fitSchema()
-	} else if j.keepJDBCFile(j.ownURL()) {
+	} else if j.keepJDBCFile(j.ownURL()) || j.moveJDBCFile("SPRING_DATASOURCE_URL", j.ownURL()) {
 		if j.own != nil {
 			j.lacks = "a volume for its database" // ours still replaces a plain image, and live apps have data there
 		}

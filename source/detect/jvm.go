@@ -83,7 +83,8 @@ func (v *jvm) needs() {
 
 // keepEmbedded keeps the file of the embedded database that the settings of Quarkus or Micronaut name, and its tables.
 func (v *jvm) keepEmbedded() bool {
-	if !v.keepJDBCFile(cmp.Or(v.option("quarkus.datasource.jdbc.url"), v.option("datasources.default.url"))) {
+	setting := cmp.Or(when(v.framework == "Quarkus", "quarkus.datasource.jdbc.url"), "datasources.default.url")
+	if url := v.option(setting); !v.keepJDBCFile(url) && !v.moveJDBCFile(propertyVariable(setting), url) {
 		return false
 	}
 	v.keepTables("quarkus.hibernate-orm.database.generation", "update")

@@ -121,6 +121,7 @@ func (p *Proposal) service(b *lines, s *Service) {
 	case s.Port != 0:
 		b.put("    port", strconv.Itoa(s.Port))
 	}
+	b.put("    internal", when(s.Internal, "true"))
 	b.put("    health", quoted(s.Health))
 	if s.Listens && s.Health == "" {
 		b.put("    health", "{tcp: true}")

@@ -242,12 +242,7 @@ func (l *detector) fitDockerfile() {
 		l.run.mount(path.Dir(find(`(/[\w./-]+\.(?:db|sqlite3?))\b`, d.start+"\n"+l.code(d.file))), d.file)
 	}
 	l.keepMounted()
-	for _, name := range sorted(d.env) {
-		if _, known := l.env[name]; !known && matches(`_ENV(?:IRONMENT)?$`, name) && matches(`(?i)^dev`, d.env[name]) {
-			l.check("%s sets %s=%s, so the app runs with its settings for developers: change that before you deploy",
-				d.file, name, d.env[name])
-		}
-	}
+	l.checkImageDebugging()
 	l.avoidEntrypoint()
 	for _, name := range d.copies {
 		if matches(`^\.env[\w.]*$`, name) {

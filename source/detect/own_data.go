@@ -8,7 +8,7 @@ import (
 	"slipway/internal/volumename"
 )
 
-// The volumes in this file are mounted where the app already writes. No setting changes, so a running app's files are
+// Most volumes in this file are mounted where the app already writes. No setting changes, so a running app's files are
 // carried over into the new volume.
 
 // runDir returns the directory in which the app runs; "" if that is unknown.
@@ -71,6 +71,21 @@ func (l *detector) keepJDBCFile(url string) bool {
 	dir := path.Dir(inside(l.runDir(), file))
 	return matches(`(?i)/(?:data|db|databases?|h2|sqlite|storage)$`, dir) && !matches(`/(?:src|target|build)/`, dir) &&
 		l.keepInPlace(dir, "the embedded database", "its address in the settings")
+}
+
+// moveJDBCFile moves the file of H2, HSQLDB or Derby into a volume, by the variable that wins over the setting with its
+// URL. It reports whether it did. A database that comes with the source stays where it is.
+func (l *detector) moveJDBCFile(variable, url string) bool {
+	found := compiled(`^(jdbc:(?:h2:file|h2|hsqldb:file|derby)):([~./\w-]+)(;[^${}]*)?$`).FindStringSubmatch(url)
+	if found == nil || !l.mayAdd(variable) || l.own != nil && (!l.own.runsAsRoot() || l.own.env[variable] != "") {
+		return false
+	}
+	if _, known := l.env[variable]; known || l.which(path.Clean(found[2]), path.Clean(found[2])+".*") != "" {
+		return false
+	}
+	l.keep("data", dataDir, "the embedded database", "its address in the settings")
+	l.set(variable, found[1]+":"+dataDir+"/app.db"+found[3], "its file is in the volume")
+	return true
 }
 
 // ownMediaRoot returns the directory that MEDIA_ROOT names in the app's own image; "" unless the settings are plain.

@@ -68,13 +68,16 @@ func (p *php) codeIgniter() {
 	}
 }
 
-// yii runs the migrations, and warns if the app's own image shows the error pages for developers.
+// yii runs the migrations, and finds out if the app's own image shows the error pages for developers.
 func (p *php) yii() {
 	if p.which("migrations/m*.php") != "" {
 		p.migrate("php yii migrate --interactive=0", "migrations")
 	}
-	if p.own != nil && p.hasYiiDebug() {
-		p.doubt("%s/index.php shows errors with their source to every visitor: set YII_DEBUG to false there", p.public)
+	if p.own != nil && p.hasYiiDebug() && !matches(`YII_DEBUG|index[-_.]prod`, p.code(p.own.file)+p.own.start) {
+		p.expose(Exposure{
+			Problem: p.public + "/index.php shows errors with their source to every visitor",
+			Remedy:  "set YII_DEBUG to false there",
+		})
 	}
 }
 

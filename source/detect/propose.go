@@ -34,7 +34,9 @@ type Proposal struct {
 	Checks []string
 	// PortCheck is the one of them that asks for the port; "" if there is none.
 	PortCheck string
-	// doubts are those of them that hold however the source is run.
+	// Exposures are the reasons not to publish the app as it is; none for a live app.
+	Exposures []Exposure
+	// doubts are the checks that hold however the source is run.
 	doubts []string
 }
 
@@ -63,6 +65,7 @@ type Service struct {
 	Memory      int    // in MB
 	Grace       int    // seconds after Signal
 	Signal      string
+	Internal    bool // it has no public URL
 	Restart     bool // nothing in it notices a changed file
 }
 
@@ -108,6 +111,8 @@ type Options struct {
 	HasDatabase bool
 	// LiveResources are the types of a live app's resources, by name; nil for an app that was never live.
 	LiveResources map[string]string
+	// LiveManifest is the manifest that was last derived for a live app.
+	LiveManifest string
 	// WithoutFile means that the rack holds the manifest, so the checks must not refer to slipway.yml.
 	WithoutFile bool
 

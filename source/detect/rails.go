@@ -127,8 +127,10 @@ func (r *ruby) checkSeeds() {
 		commands += e.release + e.command("web")
 	}
 	if matches(`db:(?:prepare|seed|setup)`, commands) {
-		r.doubt("db/seeds.rb gives a new database accounts whose password is in the source, so its readers can log " +
-			"in: change that before you deploy")
+		r.expose(Exposure{
+			Problem: "db/seeds.rb gives a new database accounts whose password is in the source, so its readers can log in",
+			Remedy:  `read it with ENV.fetch("ADMIN_PASSWORD"), or create them only if Rails.env.development?`,
+		})
 	} else {
 		r.check("db/seeds.rb has accounts whose password is in the source, and is not run; if the app needs its rows, "+
 			"change that and run once: slipway run web %s", r.task("db:seed"))

@@ -70,7 +70,7 @@ const (
 		`CONN(?:ECTION)?_?STRING|CONNECTION_UR[LI]|PRIVATE_URL|PRISMA_URL|URL_NON_POOLING|URL_UNPOOLED|SSL_?MODE)$`
 	// redisPart is for apps that have an address of Redis for each purpose.
 	redisPart = `^REDIS_\w+_(HOST|PORT|PASS|PASSWORD)$`
-	// siteAddress tells a generator where its pages will be, which the rack knows only after the build.
+	// siteAddress tells a generator where its pages will be.
 	siteAddress = `^(?:(?:SITE|BASE|ROOT|SITE_BASE)_)?URL$`
 	local       = `localhost|127\.0\.0\.1`
 )
@@ -98,8 +98,7 @@ func (l *detector) fillVariables() {
 		}
 		if l.pages && l.own == nil && u.nearby && matches(siteAddress, name) && (!u.kept || matches(local, u.example)) {
 			u.baked = true
-			l.check("%s takes localhost for the address of the site, so feeds and whole links lead there: run slipway env "+
-				"set %s=https://... and deploy again", u.reader, name)
+			l.bakeAddress(name, ownURL+when(strings.HasSuffix(cmp.Or(u.fallback, u.example), "/"), "/"), u.reader)
 			continue
 		}
 		if l.pages && !l.isPublic(name) && !u.baked { // only the build can need it
@@ -146,9 +145,38 @@ func (l *detector) fillStage(name string, u *use) {
 		l.set(name, value, l.passed)
 	}
 	_, known := l.env[name]
-	if !known && matches(`(?i)^(?:dev|local)`, u.fallback) && (l.own == nil || l.own.env[name] == "") {
-		l.check("without %s, %s takes %q, which is for developers: set it with slipway env set", name, u.reader, u.fallback)
+	const forDevelopers = `(?i)^(?:dev|local)`
+	if known || !matches(forDevelopers, u.fallback) || l.own != nil && l.own.env[name] != "" ||
+		u.kept && u.example != "" && !matches(forDevelopers, u.example) {
+		return
 	}
+	if stage := l.productionStage(u); stage != "" && l.mayAdd(name) {
+		l.set(name, stage, u.reader+" takes "+strconv.Quote(u.fallback)+" without it")
+		return
+	}
+	l.check("without %s, %s takes %q, which is for developers: set it with slipway env set", name, u.reader, u.fallback)
+}
+
+// productionStage returns the app's word for production; "" if it has a file for each stage, and none for that.
+func (l *detector) productionStage(u *use) string {
+	fileOf := func(stage string) bool {
+		return matches(`^[\w-]+$`, stage) && l.which("*/"+stage+".*", "*/*/"+stage+".*", "*.env."+stage, "*."+stage+".*") != ""
+	}
+	long := cmp.Or(when(u.fallback == strings.ToUpper(u.fallback), "PRODUCTION"),
+		when(u.fallback != strings.ToLower(u.fallback), "Production"), "production")
+	for _, stage := range []string{long, long[:len("prod")]} {
+		if fileOf(stage) || matches(`["']`+stage+`["']|\b`+stage+` *:`, l.code(u.reader)) {
+			return stage
+		}
+	}
+	if fileOf(u.fallback) {
+		return ""
+	}
+	if short := long[:len("prod")]; len(u.fallback) < len("development") &&
+		l.mentions(`["']`+short+`["']`, programEndings...) {
+		return short
+	}
+	return long
 }
 
 // fill gives a variable what the rack knows: addresses and secrets. It reports whether the variable is such a one.
@@ -285,6 +313,9 @@ func (l *detector) buildStep(command string) string {
 		case name == "PUBLIC_URL" && !u.baked && !v.required: // the stand-in would end up in pages
 		case v.value == ownURL && strings.Contains(l.read("package.json"), `"@strapi/strapi"`): // the same
 		case l.isPublic(name) && !matches(ambient, name) || u.baked && !v.required:
+			if u.baked && matches(ownAddressValue, v.value) {
+				l.bakeAddress(name, v.value, u.from)
+			}
 			value = cmp.Or(value, when(!u.kept && u.fallback == u.example && !v.required, u.example))
 			args = append(args, "ARG "+name+when(value != "", "="+strconv.Quote(value))+"\n")
 		case v.generated:

@@ -3,6 +3,7 @@ package commands
 import (
 	"cmp"
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -174,6 +175,9 @@ func (s CLI) readBuildSource(
 		return m, err
 	}
 	m, err = s.ReadSource(ctx, rack, request)
+	if f.create && errors.Is(err, source.ErrExposed) { // the error advises slipway env set, which needs the app
+		err = cmp.Or(s.EnsureApp(ctx, rack, app), err)
+	}
 	if err != nil {
 		return m, err
 	}

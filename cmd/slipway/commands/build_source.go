@@ -3,6 +3,7 @@ package commands
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -30,13 +31,23 @@ func (s CLI) ReadSource(ctx context.Context, rack *client.Client, r source.Reque
 	if err := r.Ask(ctx, rack); err != nil {
 		return m, err
 	}
-	if m, err = s.read(ctx, r); api.ReasonOf(err) != api.ReasonNoPort {
+	if m, err = s.read(ctx, r); errors.Is(err, source.ErrExposed) && isLocalRack(ctx, rack) {
+		r.LocalRack = true
+		m, err = s.read(ctx, r)
+	}
+	if api.ReasonOf(err) != api.ReasonNoPort {
 		return m, err
 	}
 	if r.Changes, err = s.askPort(ctx, err); err != nil {
 		return m, err
 	}
 	return s.read(ctx, r)
+}
+
+// isLocalRack reports whether the rack is known to serve its apps under localhost.
+func isLocalRack(ctx context.Context, rack *client.Client) bool {
+	info, err := rack.Rack(ctx)
+	return err == nil && strings.HasSuffix("."+info.Domain, ".localhost")
 }
 
 // read is source.Read, with usage errors for flags that do not fit the kind of the source.

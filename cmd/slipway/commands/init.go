@@ -127,6 +127,7 @@ func (s CLI) init(ctx context.Context, r source.Request, program string, checks 
 		dir = filepath.Join(dir, p.Dir)
 	}
 	p.Checks = append(checks, p.Checks...)
+	p.Withhold()
 	return s.writeProposal(root, dir, p)
 }
 

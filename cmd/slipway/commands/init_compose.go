@@ -28,6 +28,10 @@ func (s CLI) initFromCompose(ctx context.Context, r source.Request) (done bool, 
 	if err != nil {
 		return false, err
 	}
+	if settings := m.DebugSettings(dir); len(settings) > 0 && r.IsFirst() && !r.Development {
+		return false, fmt.Errorf("%w: %s or its env file sets %s, which can show visitors the source code and secrets; "+
+			"change it there, or keep it with: slipway init --compose", source.ErrExposed, m.Name, strings.Join(settings, " "))
+	}
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return true, shell.Usage("%w", err)
