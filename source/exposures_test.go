@@ -86,26 +86,10 @@ func TestOnlyANewAppIsSwitchedToProduction(t *testing.T) {
 	files := nodeApp("22")
 	dir := writeTree(t, t.TempDir(), files)
 	_, older := deployed(t, Request{Dir: dir})
-	files["a.js"] += "\nconst stage = process.env.APP_ENV || 'development'"
+	files["config.js"] = "const stage = process.env.APP_ENV || 'development'"
 	_, newer := deployed(t, Request{Dir: writeTree(t, dir, files)})
 	for want, known := range map[string]api.ManifestInfo{"!APP_ENV": older, "APP_ENV=production": newer} {
 		m, _ := deployed(t, Request{Dir: dir, Known: known})
 		mentions(t, m.Text, want)
-	}
-}
-
-func TestAStaticSiteIsBuiltWithItsAddress(t *testing.T) {
-	m, _ := deployed(t, Request{Dir: writeTree(t, t.TempDir(), tree{
-		"package.json":  `{"scripts": {"build": "eleventy"}, "devDependencies": {"@11ty/eleventy": "3"}}`,
-		"_data/site.js": `export default { url: process.env.SITE_URL || "http://localhost:8080" }`,
-	})})
-	for want, env := range map[string]map[string]string{
-		"https://web.app.rack.example": nil, "https://shop.example": {"SITE_URL": "https://shop.example"},
-	} {
-		loaded, err := manifest.Load(m.Text, manifest.Options{Env: env})
-		if err != nil {
-			t.Fatal(err)
-		}
-		mentions(t, fmt.Sprint(loaded.Builds()[0].Build.Args), "[SITE_URL="+want+"]")
 	}
 }

@@ -20,16 +20,44 @@ func (l *detector) lateValue(name string) string {
 // ownAddressValue matches a value that needs nothing but an address of the app.
 const ownAddressValue = `^\$\{SERVICE_\w+\}[^$]*$`
 
-// bakeAddress passes an address of the app to the build. A variable that the user sets wins.
-func (l *detector) bakeAddress(name, address, from string) {
-	if !slices.ContainsFunc(l.Build.Args, func(arg string) bool { return strings.HasPrefix(arg, name+"=") }) {
-		l.Build.Args = append(l.Build.Args, name+"=${"+name+":-"+address+"}")
-		l.decide("the app's address in the build argument "+name, from)
+// askForAddress makes a variable required if the build would keep a stand-in for the app's address in it. A live app
+// keeps deploying without it.
+func (l *detector) askForAddress(name string, u *use) {
+	if !u.baked || !matches(ownAddressValue, l.env[name].value) {
+		return
 	}
+	if l.LiveResources == nil {
+		l.env[name] = variable{required: true}
+	}
+	l.check("the build keeps %s, so links lead to localhost without it: run slipway env set %[1]s=https://...", name)
+}
+
+// standInHost is the host in the links of a static site, until its server replaces it.
+const standInHost = "address-of-the-site.invalid"
+
+// buildWithStandIn gives a generator an address that the server replaces with the one in each request. That also fits
+// domains that are added later, clones and promotions. A variable that the user sets wins.
+func (l *detector) buildWithStandIn(name string, u *use) {
+	u.baked = true
+	u.standIn = "https://" + standInHost + when(strings.HasSuffix(cmp.Or(u.fallback, u.example), "/"), "/")
+	l.decide("links lead to the host of each request, unless you set "+name, u.reader)
+}
+
+// hostFilter returns the settings with which nginx replaces standInHost; "" if no page has it.
+func (l *detector) hostFilter() string {
+	if !slices.ContainsFunc(sorted(l.uses), func(name string) bool { return l.uses[name].standIn != "" }) {
+		return ""
+	}
+	return `  sub_filter ` + standInHost + ` \$http_host;
+  sub_filter_once off;
+  sub_filter_last_modified on;
+  sub_filter_types text/xml text/plain text/css application/atom+xml application/rss+xml application/json
+    application/javascript;
+`
 }
 
 // replaceStandIns sets the variables that win over the runtimeConfig of Nuxt. Next has none for its env, so its
-// build gets the real values.
+// build needs the real values.
 func (n *node) replaceStandIns() {
 	file := n.which(n.app.in("nuxt.config.*"), n.app.in("next.config.*"))
 	const token = `(\w+): *\{|[{}]|(\w+): *process\.env\.(\w+)`

@@ -29,7 +29,8 @@ server {
   listen 8080;
   absolute_redirect off;
   root /usr/share/nginx/html;
-` + when(base != "", "  location = / { return 302 "+base+"/; }\n") + `  location / { try_files \$uri \$uri.html \$uri/ ` + missing + `
+` + l.hostFilter() + when(base != "", "  location = / { return 302 "+base+"/; }\n") +
+		`  location / { try_files \$uri \$uri.html \$uri/ ` + missing + `
 }
 EOF
 COPY ` + from + " /usr/share/nginx/html" + base + "\n"

@@ -70,7 +70,7 @@ const (
 		`CONN(?:ECTION)?_?STRING|CONNECTION_UR[LI]|PRIVATE_URL|PRISMA_URL|URL_NON_POOLING|URL_UNPOOLED|SSL_?MODE)$`
 	// redisPart is for apps that have an address of Redis for each purpose.
 	redisPart = `^REDIS_\w+_(HOST|PORT|PASS|PASSWORD)$`
-	// siteAddress tells a generator where its pages will be.
+	// siteAddress tells a generator where its pages will be, which the rack knows only after the build.
 	siteAddress = `^(?:(?:SITE|BASE|ROOT|SITE_BASE)_)?URL$`
 	local       = `localhost|127\.0\.0\.1`
 )
@@ -97,8 +97,7 @@ func (l *detector) fillVariables() {
 			continue
 		}
 		if l.pages && l.own == nil && u.nearby && matches(siteAddress, name) && (!u.kept || matches(local, u.example)) {
-			u.baked = true
-			l.bakeAddress(name, ownURL+when(strings.HasSuffix(cmp.Or(u.fallback, u.example), "/"), "/"), u.reader)
+			l.buildWithStandIn(name, u)
 			continue
 		}
 		if l.pages && !l.isPublic(name) && !u.baked { // only the build can need it
@@ -303,6 +302,7 @@ func (l *detector) buildStep(command string) string {
 		"${MONGODB_URL}", "mongodb://localhost/unused", "${MONGODB_PORT}", "1", "${MEMCACHED_PORT}", "1",
 		ownURL, "http://localhost", "${DATABASE_PORT}", "1", "${REDIS_PORT}", "1", "${REDIS_NAME}", "0")
 	for _, name := range sorted(l.uses) {
+		l.askForAddress(name, l.uses[name])
 		u, v := l.uses[name], l.env[name]
 		if _, known := l.env[name]; !known && l.isOfLink(name) {
 			v.value = "${" + name + "}"
@@ -313,10 +313,7 @@ func (l *detector) buildStep(command string) string {
 		case name == "PUBLIC_URL" && !u.baked && !v.required: // the stand-in would end up in pages
 		case v.value == ownURL && strings.Contains(l.read("package.json"), `"@strapi/strapi"`): // the same
 		case l.isPublic(name) && !matches(ambient, name) || u.baked && !v.required:
-			if u.baked && matches(ownAddressValue, v.value) {
-				l.bakeAddress(name, v.value, u.from)
-			}
-			value = cmp.Or(value, when(!u.kept && u.fallback == u.example && !v.required, u.example))
+			value = cmp.Or(u.standIn, value, when(!u.kept && u.fallback == u.example && !v.required, u.example))
 			args = append(args, "ARG "+name+when(value != "", "="+strconv.Quote(value))+"\n")
 		case v.generated:
 			values = append(values, name+"=unused-while-the-image-is-being-built")

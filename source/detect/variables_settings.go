@@ -22,6 +22,7 @@ type use struct {
 	open               bool   // the user may have to set it
 	optional           bool   // a schema of the variables says that the app runs without it
 	preset             bool   // that schema has a number as its default
+	standIn            string // is what the build gets if the user sets no value
 	baked              bool   // the build puts its value into the program
 }
 
