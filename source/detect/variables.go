@@ -159,7 +159,8 @@ func (l *detector) fillStage(name string, u *use) {
 // productionStage returns the app's word for production; "" if it has a file for each stage, and none for that.
 func (l *detector) productionStage(u *use) string {
 	fileOf := func(stage string) bool {
-		return matches(`^[\w-]+$`, stage) && l.which("*/"+stage+".*", "*/*/"+stage+".*", "*.env."+stage, "*."+stage+".*") != ""
+		return matches(`^[\w-]+$`, stage) &&
+			l.which("*/"+stage+".*", "*/*/"+stage+".*", "*.env."+stage, "*."+stage+".*") != ""
 	}
 	long := cmp.Or(when(u.fallback == strings.ToUpper(u.fallback), "PRODUCTION"),
 		when(u.fallback != strings.ToLower(u.fallback), "Production"), "production")
