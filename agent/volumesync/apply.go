@@ -77,7 +77,7 @@ func (u *update) begin() (plan, error) {
 }
 
 func (u *update) carryOut(p plan) error {
-	u.conflicts.Database = p.database
+	u.conflicts.Database, u.conflicts.Kept = p.database, p.kept
 	for _, name := range slices.Backward(p.remove) {
 		err := u.volume.Remove(name)
 		if err == nil && u.hasSaved(name) {

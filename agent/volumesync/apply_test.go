@@ -17,12 +17,14 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// edit writes each NAME=CONTENT, and removes each NAME. A # stands for a zero byte.
+const sqliteHeader = "SQLite format 3\x00"
+
+// edit writes each NAME=CONTENT, and removes each NAME. A # stands for a zero byte, and a $ for sqliteHeader.
 func edit(t *testing.T, dir, files string) string {
 	t.Helper()
 	for one := range strings.FieldsSeq(strings.ReplaceAll(files, "#", "\x00")) {
 		name, content, write := strings.Cut(one, "=")
-		name = filepath.Join(dir, name)
+		name, content = filepath.Join(dir, name), strings.ReplaceAll(content, "$", sqliteHeader)
 		must(t, os.RemoveAll(name))
 		if write {
 			must(t, errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(content), 0o644)))
@@ -43,7 +45,7 @@ func list(t *testing.T, pattern string) string {
 				return err
 			}
 			content, err := os.ReadFile(filepath.Join(dir, name))
-			all = append(all, name+"="+strings.ReplaceAll(string(content), "\x00", "#"))
+			all = append(all, name+"="+strings.NewReplacer(sqliteHeader, "$", "\x00", "#").Replace(string(content)))
 			return err
 		}))
 	}
@@ -68,6 +70,10 @@ func TestWhatADeploymentChanges(t *testing.T) {
 		{"a directory becomes a file", "a/b=1", "a/c=x", "a=1", "a=1", "a/c=x"},
 		{"a new picture", "p=#1", "", "p=#2", "p=#2", ""},
 		{"a local database", "a=1 db=#1 seg=#1", "db=#x", "a=2 db=#2 wal=#2", "a=2 db=#x seg=#1", ""},
+		{"a local SQLite database", "a=1 db=$1", "db=$x", "a=2 db=$2 db-wal=#2 new=1 p=#1", "a=2 db=$x new=1 p=#1", ""},
+		{"writes that are still in its log", "db=$1", "db-wal=#x", "db=$2", "db=$1 db-wal=#x", ""},
+		{"its log leaves the source", "db=$1 db-wal=#1", "db=$x", "db=$2", "db=$x db-wal=#1", ""},
+		{"a SQLite database that the app only reads", "db=$1", "db-wal=", "db=$2", "db=$2 db-wal=", ""},
 		{"a dropped database", "a=1 db=#1 version=1", "db=#x", "a=2", "a=2 db=#x version=1", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 type conflicts struct {
 	Replaced []string `json:"replaced,omitempty"`
 	Database string   `json:"database,omitempty"` // see plan
+	Kept     []string `json:"kept,omitempty"`     // see plan
 }
 
 // Notes returns what the user should know about the last update of a volume.
@@ -30,6 +31,9 @@ func (c conflicts) notes() (notes []string) {
 	if c.Database != "" {
 		notes = append(notes, fmt.Sprintf("new files and binary files of the source were NOT deployed, because both the "+
 			"app and the source have changed the binary file %.200q; remove that file from the source", c.Database))
+	}
+	for _, name := range c.Kept[:min(len(c.Kept), 3)] {
+		notes = append(notes, fmt.Sprintf("the app keeps its own SQLite database %.200q instead of the source's", name))
 	}
 	if len(c.Replaced) == 0 {
 		return notes

@@ -72,7 +72,8 @@ func readStart(root *os.Root, name string) ([]byte, error) {
 }
 
 func fileEntry(content []byte, mode fs.FileMode) entry {
-	return entry{fmt.Sprintf("%x", sha256.Sum256(content)), mode&0o100 != 0, bytes.IndexByte(content, 0) >= 0}
+	return entry{Sum: fmt.Sprintf("%x", sha256.Sum256(content)), Executable: mode&0o100 != 0,
+		Binary: bytes.IndexByte(content, 0) >= 0, SQLite: bytes.HasPrefix(content, []byte("SQLite format 3\x00"))}
 }
 
 // readSource describes a file or directory without links, as if it were at a path of the volume.
@@ -119,6 +120,9 @@ func (t tree) look(volume *os.Root, name string) error {
 		var content []byte
 		content, err = readStart(volume, name)
 		t[name] = fileEntry(content, info.Mode())
+		if t[name].SQLite && err == nil {
+			err = t.look(volume, name+"-wal")
+		}
 	}
 	return err
 }
