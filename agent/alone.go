@@ -2,9 +2,7 @@ package agent
 
 import (
 	"context"
-	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -36,33 +34,30 @@ func (f *loopState) recordAnswer() {
 	f.local.Unanswered = time.Time{}
 }
 
-// discard executes ActRestart. The new container has the same ID, so the old one's strays get a name of their own.
+// discard executes ActRestart. The new container gets the strays of the old one.
 func (s *supervisor) discard(ctx context.Context, a *api.Assignment, l Local) actionResult {
 	s.log.Warn("process restarts in place", "process", s.id, "why", l.Status.Message)
 	s.observe.Note(s.id, l.Status.Message)
+	r := actionResult{act: ActRestart}
 	if s.strays.concerns(a, &l.Status) {
-		found, layer := s.strays.find(ctx, a, new(l.report()))
-		name := fmt.Sprintf("%s-%d", s.id, l.Status.Restarts)
-		if layer.Written != "" {
-			s.strays.save(ctx, a.App, api.ProcessID(name), layer, found)
-		}
-		if layer.Written != "" && len(found) > 0 {
-			s.observe.Note(s.id, "it wrote data outside its volumes; within a day, look for that on its node in "+
-				filepath.Join(string(s.strays.store), string(a.App), name))
-		}
+		r.strays = s.strays.carry(ctx, a, new(l.report()))
 	}
-	return actionResult{act: ActRestart, err: s.engine.Discard(ctx, a)}
+	r.err = s.engine.Discard(ctx, a)
+	return r
 }
 
 // recordRestart records the result of ActRestart. After an error, ActCreate tries again to remove the old container.
-func (f *loopState) recordRestart(err error) {
-	if err != nil {
-		f.log.Warn("old container not removed", "process", f.id, "err", err)
+func (f *loopState) recordRestart(r actionResult) {
+	if r.err != nil {
+		f.log.Warn("old container not removed", "process", f.id, "err", r.err)
 	}
 	if f.local.Exit != nil {
 		f.lastExit = f.local.Exit.At
 	}
 	f.local = Restarted(f.local, f.now())
+	if len(r.strays) > 0 {
+		f.local.Seen = seenWith(f.local.Seen, func(seen *api.Seen) { seen.Strays = r.strays })
+	}
 	f.consulted = false
 	f.turn = turn{}
 	if f.local.Revived && f.revived != nil {

@@ -48,7 +48,7 @@ func (k *strayKeeper) concerns(a *api.Assignment, s *api.ProcessStatus) bool {
 
 // find returns the strays of a process. If it cannot look, these are the ones that were found before.
 func (k *strayKeeper) find(ctx context.Context, a *api.Assignment, s *api.ProcessReport) ([]api.Stray, strays.Layer) {
-	var l strays.Layer
+	l := strays.Layer{Carried: k.carried(a).Dir()}
 	var err error
 	if l.Written, l.Image, err = k.dirs(ctx, a.Process); err == nil {
 		if image, err := k.image(ctx, a.Image.Ref()); err == nil { // without it, the other strays are still found
@@ -97,15 +97,52 @@ func (k *strayKeeper) keep(ctx context.Context, a *api.Assignment, s *api.Proces
 	ctx, cancel := context.WithTimeout(ctx, engineMax)
 	defer cancel()
 	found, layer := k.find(ctx, a, s)
-	if layer.Written == "" {
+	switch carried := k.carried(a); {
+	case layer.Written != "":
+		_ = carried.Drop() // the container has these files too, and what stays is collected
+		k.save(ctx, a.App, a.Process, layer, found)
+	case !carried.Any() || carried.Settle() != nil:
 		for i := range found {
 			found[i].Lost = "its container is gone"
 		}
-	} else {
-		k.save(ctx, a.App, a.Process, layer, found)
 	}
 	found = append(unused, found...)
 	return found[:min(len(found), api.StraysMax)]
+}
+
+func (k *strayKeeper) carried(a *api.Assignment) strays.Carried {
+	return strays.Carried{Store: k.store, App: a.App, Process: a.Process}
+}
+
+// carry keeps the strays of a process that restarts in place for its new container, and returns them. The process keeps
+// its ID, so the other files of the old container get a name of their own.
+func (k *strayKeeper) carry(ctx context.Context, a *api.Assignment, s *api.ProcessReport) []api.Stray {
+	found, layer := k.find(ctx, a, s)
+	if layer.Written == "" {
+		return found
+	}
+	if err := k.carried(a).Keep(layer, found); err != nil {
+		k.log.Warn("strays of an earlier container not removed", "process", a.Process, "err", err)
+	}
+	k.saveRest(ctx, a.App, api.ProcessID(fmt.Sprintf("%s-%d", a.Process, s.Restarts)), layer, found)
+	return found
+}
+
+// refused returns the files of old copies that the volumes of a process could not take.
+func (k *strayKeeper) refused(a *api.Assignment) (all []api.RefusedFiles) {
+	if k == nil || a.Handover == nil {
+		return nil
+	}
+	for _, old := range a.Handover.Take {
+		files := strays.Files{Store: k.store, App: a.App, Process: old.Process, Path: old.Path}
+		if files.Conflict() == "" {
+			continue
+		}
+		if stray, ok := files.Stray(); ok {
+			all = append(all, api.RefusedFiles{Process: old.Process, Files: stray})
+		}
+	}
+	return all
 }
 
 // leave sets aside the files that new volumes get from a process that has ended. It returns those that will not reach
@@ -154,6 +191,13 @@ func (k *strayKeeper) save(ctx context.Context, app api.AppName, id api.ProcessI
 	if len(found) > 0 {
 		k.store.Keep(app, id, l, found)
 	}
+	k.saveRest(ctx, app, id, l, found)
+}
+
+// saveRest stores the files of a process that are not reported.
+func (k *strayKeeper) saveRest(
+	ctx context.Context, app api.AppName, id api.ProcessID, l strays.Layer, found []api.Stray,
+) {
 	if k.short.Load() { // the process may have been stopped for filling the disk
 		return
 	}
@@ -162,7 +206,7 @@ func (k *strayKeeper) save(ctx context.Context, app api.AppName, id api.ProcessI
 	}
 }
 
-// noteSpace gives up the files that were not reported while a disk is nearly full.
+// noteSpace gives up older strays, and the files that were not reported, while a disk is nearly full.
 func (k *strayKeeper) noteSpace(all []fileSystem) {
 	if k == nil {
 		return
@@ -172,7 +216,7 @@ func (k *strayKeeper) noteSpace(all []fileSystem) {
 	if !short {
 		return
 	}
-	if err := k.store.DropRests(); err != nil {
+	if err := k.store.MakeRoom(time.Now()); err != nil {
 		k.log.Warn("strays not collected", "err", err)
 	}
 }

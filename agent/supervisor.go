@@ -133,7 +133,10 @@ type actionResult struct {
 	exit   Exit   // of the init container
 	why    string // why the init container or a lifecycle command failed
 
-	conflicts []string // see api.Seen
+	// These go into api.Seen.
+	conflicts []string
+	refused   []api.RefusedFiles
+	strays    []api.Stray
 }
 
 // loopState is the state of a supervisor's loop. Only the loop touches it.
@@ -245,7 +248,7 @@ func (f *loopState) finish(r actionResult) {
 	f.cancelAction()
 	f.acting = ActNone
 	if r.act == ActRestart {
-		f.recordRestart(r.err)
+		f.recordRestart(r)
 	} else {
 		f.local = f.recordResult(f.want, f.local, r)
 	}

@@ -27,7 +27,7 @@ func (s *supervisor) do(ctx context.Context, act Action, a *api.Assignment, l Lo
 		r.err = s.engine.Pull(ctx, a)
 	case ActCreate:
 		r.addr, r.err = s.engine.Create(ctx, a)
-		r.conflicts = s.engine.Conflicts(a)
+		r.conflicts, r.refused = s.engine.Conflicts(a), s.strays.refused(a)
 	case ActPrepare:
 		var end runtime.Container
 		end, r.why, r.err = s.engine.Prepare(ctx, a)
@@ -106,7 +106,7 @@ func (s *supervisor) recordResult(a *api.Assignment, l Local, r actionResult) Lo
 		l.Image = true
 	case ActCreate:
 		l.Container, l.Status.Addr = true, r.addr
-		l.Seen = seenWith(l.Seen, func(seen *api.Seen) { seen.Conflicts = r.conflicts })
+		l.Seen = seenWith(l.Seen, func(seen *api.Seen) { seen.Conflicts, seen.Refused = r.conflicts, r.refused })
 	case ActPrepare:
 		return recordInit(l, r)
 	case ActStart:

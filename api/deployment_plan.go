@@ -213,7 +213,8 @@ const (
 	ConsentAll Consent = "yes"
 )
 
-// ReasonNeedsConsent refuses a destructive deployment. The error's Object is the Consent that accepts it.
+// ReasonNeedsConsent refuses a destructive deployment, or another call that would discard files outside of volumes. The
+// error's Object is the Consent that accepts it.
 const ReasonNeedsConsent Reason = "needs_consent"
 
 // Consent returns the consent to exactly the losses of this plan.

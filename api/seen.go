@@ -35,6 +35,14 @@ type Seen struct {
 	Conflicts []string `json:"conflicts,omitempty" since:"14"`
 	// Inherited says whether it uses its inherited volumes; "" if it has none.
 	Inherited VolumeUse `json:"inherited,omitzero" since:"16"`
+	// Refused are the files of earlier copies that its volumes could not take.
+	Refused []RefusedFiles `json:"refused,omitempty" since:"16"`
+}
+
+// RefusedFiles are the files that a process left for a volume which has other files with the same names.
+type RefusedFiles struct {
+	Process ProcessID `json:"process,omitzero" since:"16"`
+	Files   Stray     `json:"files,omitzero" since:"16"`
 }
 
 // FullMemory describes a Redis or Valkey server that has reached its memory limit and cannot evict keys.
@@ -63,7 +71,7 @@ type Holder struct {
 // IsZero reports whether nothing was noticed. s may be nil.
 func (s *Seen) IsZero() bool {
 	return s == nil || !s.NotHTTP && s.Web == 0 && len(s.Strays)+len(s.Conflicts) == 0 && s.Crowd == nil &&
-		s.Full == nil && s.Inherited == ""
+		s.Full == nil && s.Inherited == "" && len(s.Refused) == 0
 }
 
 // AllStrays returns the strays. s may be nil.
@@ -79,8 +87,9 @@ func (s *Seen) WroteBelow(dir string) bool {
 	return slices.ContainsFunc(s.AllStrays(), func(one Stray) bool { return strings.HasPrefix(one.Path+"/", dir+"/") })
 }
 
-// StraysKept is how long a node keeps the strays of a process that has ended.
-const StraysKept = 24 * time.Hour
+// StraysKept is how long a node keeps the strays of a process that has ended. If its disk is nearly full, it keeps them
+// only for StraysKeptMin.
+const StraysKept, StraysKeptMin = KeptDeleted, 24 * time.Hour
 
 // StraysMax limits the strays of one process.
 const StraysMax = 8

@@ -453,6 +453,8 @@ type Service struct {
 	SharesVolumes bool `json:"shares_volumes,omitzero" since:"16"`
 	// Inherited is what its copies have reported about their inherited volumes. Once used, they stay so.
 	Inherited VolumeUse `json:"inherited,omitzero" since:"16"`
+	// Discardable are the paths outside its volumes whose files somebody has agreed to lose when a copy stops.
+	Discardable []string `json:"discardable,omitempty" since:"16"`
 }
 
 // AutoCount is a count that autoscaling asked for.

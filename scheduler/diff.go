@@ -187,7 +187,12 @@ func (d *diff) request(s State, spec *api.ServiceSpec, release api.ReleaseID) *r
 		q.returns = s.Returns(spec.HomeIn(d.svc.Key.App), q.volumeNode, api.KindService)
 	}
 	if q.volumeNode == "" {
+		home := d.svc.Key
+		if keepsData(spec) {
+			home = spec.HomeIn(home.App)
+		}
 		q.volumeNode = s.HandoverNode(d.svc.Key, release, 1)
+		q.returns = q.volumeNode != "" && s.Returns(home, q.volumeNode, api.KindService)
 	}
 	return q
 }

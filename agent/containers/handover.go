@@ -99,9 +99,12 @@ func (c *Engine) takeOldFiles(a *api.Assignment) error {
 	return nil
 }
 
-// takeBack returns the function that gives a container the files of the copy that a failed deployment has stopped; nil
-// if there is none.
+// takeBack returns the function that gives a container the files of the copy that a failed deployment has stopped, or
+// the strays of its own process before a restart in place; nil if there are none.
 func (c *Engine) takeBack(a *api.Assignment) func(root string) error {
+	if carried := (strays.Carried{Store: c.Strays, App: a.App, Process: a.Process}); carried.Any() {
+		return carried.Give
+	}
 	all := handoverOf(a).TakeBack
 	if len(all) == 0 {
 		return nil
@@ -122,7 +125,7 @@ func (c *Engine) refusedFiles(a *api.Assignment) (warnings []string) {
 		if name := c.oldFiles(a, old).Conflict(); name != "" {
 			warnings = append(warnings, fmt.Sprintf(
 				"the files that process %s wrote in %s were not added to the volume, which has another %.200q; "+
-					"to add the others within a day, run: %s --path %[2]s",
+					"to add the others, run: %s --path %[2]s",
 				old.Process, old.Path, name, api.RescueCommand(a.App, old.Service, old.Process)))
 		}
 	}

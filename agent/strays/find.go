@@ -25,6 +25,8 @@ type Layer struct {
 	Image   []string
 	// Declared are the paths with data that the image declares with VOLUME, sorted.
 	Declared []string
+	// Carried is the directory with the strays that the container got from an earlier one; "" for none.
+	Carried string
 }
 
 // What names tell. They only decide what is reported; KeepRest keeps the other files too.
@@ -95,16 +97,16 @@ func (f *finder) file(name string, d fs.DirEntry) {
 	if log, err := f.root.Lstat(name + "-wal"); err == nil && log.ModTime().After(info.ModTime()) {
 		info = grown{info, log}
 	}
-	switch {
-	case changed.Before(f.started):
+	switch carried := f.Carried != "" && exists(path.Join(f.Carried, name)); {
+	case changed.Before(f.started) && !carried:
 	case f.isSQLite(name):
-		if !info.ModTime().Before(f.started) { // or it is that of the image, and was only opened
+		if carried || !info.ModTime().Before(f.started) { // or it is that of the image, and was only opened
 			f.found[name] = &api.Stray{Path: "/" + name, SQLite: true, Files: 1, Size: api.Bytes(info.Size()),
 				Beside: f.inImage(path.Dir(name))}
 		}
 	case f.declaredFor(name) != "":
 		f.count(f.declaredFor(name), api.Bytes(info.Size()))
-	case !changed.Before(f.serving) && !noUpload.MatchString(d.Name()):
+	case (carried || !changed.Before(f.serving)) && !noUpload.MatchString(d.Name()):
 		f.upload(name, api.Bytes(info.Size()))
 	}
 }

@@ -61,7 +61,7 @@ func TestWhatIsAStray(t *testing.T) {
 	}
 }
 
-func TestStraysAreKeptForADay(t *testing.T) {
+func TestStraysAreKeptForAWeek(t *testing.T) {
 	l := Layer{Written: writeAll(t, map[string]string{"db/a": database, "db/a-wal": "log", "uploads/x/b": "picture"})}
 	if err := os.Symlink("/etc/passwd", filepath.Join(l.Written, "uploads/link")); err != nil {
 		t.Fatal(err)
@@ -82,7 +82,7 @@ func TestStraysAreKeptForADay(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := store.Place("shop/p1", "/db/a", into+"/late"); api.CodeOf(err) != api.CodeNotFound {
-		t.Errorf("after two days: %v", err)
+		t.Errorf("after two weeks: %v", err)
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 	"slipway/internal/userns"
 )
 
-// keptMax limits what a node keeps for one app. No quota counts it.
+// keptMax limits what a node keeps of one app within a day. No quota counts it.
 const keptMax = 10 * api.GiB
 
 // Store is the directory in which a node keeps strays, below APP/PROCESS and their own paths.
@@ -78,11 +78,19 @@ func (s Store) Place(of, stray, to string) error {
 	return nil
 }
 
-// Collect removes the strays whose day is over.
-func (s Store) Collect(now time.Time) error {
+// Collect removes the strays whose week is over.
+func (s Store) Collect(now time.Time) error { return s.dropOlder(now, api.StraysKept) }
+
+// MakeRoom is for a disk that is nearly full. It removes all files that were not reported, and the strays whose first
+// day is over.
+func (s Store) MakeRoom(now time.Time) error {
+	return errors.Join(s.DropRests(), s.dropOlder(now, api.StraysKeptMin))
+}
+
+func (s Store) dropOlder(now time.Time, age time.Duration) error {
 	dirs, err := filepath.Glob(filepath.Join(string(s), "*", "*"))
 	for _, dir := range dirs {
-		if info, gone := os.Stat(dir); gone == nil && now.Sub(info.ModTime()) > api.StraysKept+time.Hour {
+		if info, gone := os.Stat(dir); gone == nil && now.Sub(info.ModTime()) > age+time.Hour {
 			err = errors.Join(err, os.RemoveAll(dir))
 			_ = os.Remove(filepath.Dir(dir)) // fails while the app has others
 		}

@@ -93,10 +93,11 @@ func (s Store) entries(app api.AppName) (all []fs.FileInfo) {
 	return all
 }
 
-// reportedSize returns the size of what Keep has kept of an app.
+// reportedSize returns the size of what Keep has kept of an app within the last day. Older strays do not count, so
+// that they never keep newer ones out; they go when the disk is nearly full.
 func (s Store) reportedSize(app api.AppName) (size api.Bytes) {
 	for _, info := range s.entries(app) {
-		if !strings.HasSuffix(info.Name(), restSuffix) {
+		if !strings.HasSuffix(info.Name(), restSuffix) && time.Since(info.ModTime()) < api.StraysKeptMin {
 			size += sizeOf(filepath.Join(string(s), string(app), info.Name()))
 		}
 	}

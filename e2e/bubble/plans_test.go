@@ -253,8 +253,8 @@ func TestPlanIsConfirmedInTheConsole(t *testing.T) {
 			t.Fatalf("the console does not ask:\n%s", page)
 		}
 		r.mentionsAll("the question", page, "volume data of service web")
-		r.mentionsAll("an unchecked box", send("v2", "", found[1]), "Deploy anyway")
-		r.mentionsAll("other losses", send("v3", "on", found[1]), "Deploy anyway", "resource usual")
+		r.mentionsAll("an unchecked box", send("v2", "", found[1]), "Go ahead anyway")
+		r.mentionsAll("other losses", send("v3", "on", found[1]), "Go ahead anyway", "resource usual")
 		if r.lastDeployment().ID != first.ID {
 			t.Fatal("something was deployed without consent")
 		}

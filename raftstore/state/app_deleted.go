@@ -37,6 +37,8 @@ type DeletedApp struct {
 	// KeepsLabel means that its name has the form APP--SERVICE, and that no such service may take it as its address. If
 	// the app was deleted in an older format, a service may have done so already.
 	KeepsLabel bool `json:"keeps_label,omitzero" since:"15"`
+	// Rescuable are the ended copies whose nodes keep the files that they wrote outside their volumes.
+	Rescuable []api.Process `json:"rescuable,omitzero" since:"16"`
 }
 
 // Directories returns where the data of the app are.
@@ -253,7 +255,7 @@ func (c *change) keepDeletedApp(a *api.App, volumes []*api.VolumeRecord) {
 		d.Domains = append(d.Domains, *added)
 	}
 	d.Channels = c.channelsToKeep(a.Name)
-	d.Deployments = c.deploymentsToKeep(&d)
+	d.Deployments, d.Rescuable = c.deploymentsToKeep(&d), c.rescuableToKeep(&d)
 	if c.older().volumesHaveNoRecords() {
 		c.keepVolumeProcesses(&d)
 	}
@@ -368,7 +370,7 @@ func (c *change) undeleteReleases(d *DeletedApp) {
 
 // undeleteData brings back the volumes and backups of a deleted app, which is a again.
 func (c *change) undeleteData(d *DeletedApp, a *api.App) {
-	for _, p := range d.VolumeProcesses {
+	for _, p := range slices.Concat(d.VolumeProcesses, d.Rescuable) {
 		c.saveProcess(p)
 	}
 	for _, b := range d.Backups {

@@ -160,6 +160,7 @@ func samplesOfRack(s *story) []snapshotRecord {
 		sample("departed", "gone.1", func(d *DeletedApp) {
 			d.ID, d.App.Rename, d.Channels[0].Proposals = "gone.1", nil, nil // a restored app has neither
 			for _, owner := range []*api.AppName{&d.App.Name, &d.Releases[0].App, &d.Builds[0].App, &d.Services[0].Key.App,
+				&d.Rescuable[0].App,
 				&d.VolumeProcesses[0].App, &d.Backups[0].App, &d.Domains[0].App, &d.Channels[0].App, &d.Volumes[0].App,
 				&d.Deployments[0].App} {
 				*owner = "gone"

@@ -85,6 +85,7 @@ func byUsers() []Command {
 		ContinueCanary{App: "shop"},
 		SetScale{Key: key, Override: &api.ScaleOverride{Count: &count}},
 		ShareVolumes{Key: key, Allowed: true},
+		AllowDiscard{Key: key, Paths: []string{"/app/uploads"}},
 		RestartService{Key: key},
 		CreateProcess{Process: api.Process{ID: "p1", App: "shop", Service: "web", Kind: api.KindRun}},
 		StopProcess{Process: "p1"},

@@ -287,3 +287,9 @@ func (o older) restoresGoAheadUnsaved() bool { return o < FormatV07 }
 
 // The strays of an ended copy stay on record after a new volume has taken them.
 func (o older) takenStraysStay() bool { return o < FormatV07 }
+
+// The strays of an ended copy can be rescued for a day, and not after its app was deleted.
+func (o older) straysStayForADay() bool { return o < FormatV07 }
+
+// The files of a copy on a cordoned node cannot move into a new volume.
+func (o older) cordonsPreventHandovers() bool { return o < FormatV07 }

@@ -185,5 +185,5 @@ func (v *View) Returns(home api.ServiceKey, node api.NodeID, kind api.Kind) bool
 	}
 	return slices.ContainsFunc(v.RecordedVolumes(home), func(r *api.VolumeRecord) bool {
 		return r.Current.Node == node && (!v.older().drainingNodesRefuseUsers() || kind == api.KindService && r.Returns())
-	})
+	}) || v.awaitsHandover(home, n)
 }

@@ -136,6 +136,9 @@ func (c *change) placeCopy(g *placing, cp *api.Copy) string {
 		return "exists already"
 	}
 	returns := g.kept && c.Returns(g.home, cp.Node, api.KindService)
+	if n, ok := c.Node(cp.Node); ok && !g.kept { // a failed deployment may have left its files there
+		returns = c.awaitsHandover(g.Key, n)
+	}
 	p := &api.Process{
 		ID: cp.ID, App: g.Key.App, Service: g.Key.Service, Kind: api.KindService, Release: g.Release,
 		Slot: cp.Slot, Ask: g.Ask, Grant: cp.Grant, Attempt: cp.Attempt, Cause: cp.Cause, Created: c.at,

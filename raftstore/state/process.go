@@ -153,6 +153,7 @@ func (cmd UpdateProcesses) apply(c *change) *api.Error {
 			c.endPurge(p)
 		default:
 			c.observe(p, status.ProcessStatus)
+			c.noteRefused(p, status.Seen)
 			c.noteSeen(p, status.Seen)
 			c.notePulls(p, status.Pulls)
 			if status.NodeFault && p.Live() {

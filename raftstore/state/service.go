@@ -122,7 +122,7 @@ func (cmd SetScale) apply(c *change) *api.Error {
 	if cmd.Keep {
 		next = next.Over(s.Override)
 	}
-	if resized(s.Override, next) {
+	if Resized(s.Override, next) {
 		s.RestartAt = c.at // resources are set when a copy is created
 	}
 	s.Override, s.Done = next, false
@@ -153,8 +153,8 @@ func (cmd Autoscale) apply(c *change) *api.Error {
 	return nil
 }
 
-// resized reports whether two overrides give a copy different resources.
-func resized(a, b *api.ScaleOverride) bool {
+// Resized reports whether two overrides give a copy different resources.
+func Resized(a, b *api.ScaleOverride) bool {
 	var x, y api.ScaleOverride
 	if a != nil {
 		x = *a

@@ -47,7 +47,8 @@ func (v *View) ServiceFor(app api.AppName, spec *api.ServiceSpec) api.Service {
 	if !ok {
 		return api.Service{Key: key}
 	}
-	return api.Service{Key: key, SharesVolumes: from.SharesVolumes, Inherited: from.Inherited}
+	return api.Service{Key: key, SharesVolumes: from.SharesVolumes, Inherited: from.Inherited,
+		Discardable: from.Discardable}
 }
 
 // AsUsed is api.Service.AsUsed for a service of an app.

@@ -158,14 +158,36 @@ func (v *View) HandoverNode(k api.ServiceKey, release api.ReleaseID, slot int) a
 	} else if donors = v.Returned(k, release); len(donors) > 0 && donors[0].Slot != donors[len(donors)-1].Slot {
 		return "" // replicas spread out again
 	}
+	var cordoned api.NodeID
 	for _, d := range donors {
-		n, ok := v.Node(d.Node)
-		if ok && n.Eligible() && v.SuitsSharers(n, release, spec) && !d.Observed.Healthy.IsZero() &&
-			(!spec.Stateful() || d.Slot == slot) {
+		switch n, ok := v.Node(d.Node); {
+		case !ok, !v.SuitsSharers(n, release, spec), d.Observed.Healthy.IsZero(), spec.Stateful() && d.Slot != slot:
+		case n.Eligible():
 			return d.Node
+		case v.handsOverCordoned(n):
+			cordoned = cmp.Or(cordoned, d.Node)
 		}
 	}
-	return ""
+	return cordoned
+}
+
+// handsOverCordoned reports whether only a cordon keeps processes from a node. Those that need the files of an old copy
+// start there anyway, like those whose volumes are there.
+func (v *View) handsOverCordoned(n *api.Node) bool {
+	open := *n
+	open.Cordoned = false
+	return n.Cordoned && open.Eligible() && !v.older().cordonsPreventHandovers()
+}
+
+// awaitsHandover reports whether a cordoned node has the files that the next copies of a service start with.
+func (v *View) awaitsHandover(home api.ServiceKey, n *api.Node) bool {
+	a, ok := v.App(home.App)
+	if !ok || !v.handsOverCordoned(n) {
+		return false
+	}
+	release := v.TargetRelease(a)
+	return slices.ContainsFunc(slices.Concat(v.Donors(release, home.Service), v.Returned(home, release)),
+		func(d Donor) bool { return d.Node == n.ID })
 }
 
 // SuitsSharers reports whether a node suits a service, and all that share its volumes in a release.

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -11,15 +12,42 @@ import (
 
 // KeptStrays returns the strays that the node of a process which has ended still has.
 func (v *View) KeptStrays(p *api.Process, now time.Time) []api.Stray {
-	if !endedRecently(p, now) {
+	if !v.endedRecently(p, now) {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(v.Seen(p).AllStrays()), func(s api.Stray) bool { return s.Lost != "" })
 }
 
 // endedRecently reports whether the node of a process can still have the files that it left.
-func endedRecently(p *api.Process, now time.Time) bool {
-	return !p.Live() && p.Observed.State != api.StateLost && now.Sub(p.Observed.Finished) < api.StraysKept
+func (v *View) endedRecently(p *api.Process, now time.Time) bool {
+	return !p.Live() && p.Observed.State != api.StateLost && now.Sub(p.Observed.Finished) < v.StraysKept(p)
+}
+
+// StraysKept returns how long the node of a process keeps its strays after it has ended.
+func (v *View) StraysKept(p *api.Process) time.Duration {
+	if n, ok := v.Node(p.Node); v.older().straysStayForADay() || ok && agentLevel(n) < HandoverLevel {
+		return api.StraysKeptMin
+	}
+	return api.StraysKept
+}
+
+// noteRefused adds the files that the volumes of a process could not take to the strays of the copies that wrote them.
+// It must be called before seen is stored.
+func (c *change) noteRefused(p *api.Process, seen *api.Seen) {
+	if before := c.Seen(p); seen == nil || before != nil && slices.Equal(before.Refused, seen.Refused) {
+		return
+	}
+	for _, refused := range seen.Refused {
+		donor, ok := c.Process(refused.Process)
+		if !ok || donor.App != p.App || donor.Node != p.Node {
+			continue
+		}
+		its := *cmp.Or(c.Seen(donor), &api.Seen{})
+		if !slices.ContainsFunc(its.Strays, func(s api.Stray) bool { return s.Path == refused.Files.Path }) {
+			its.Strays = append(slices.Clone(its.Strays), refused.Files)
+			c.noteSeen(donor, &its)
+		}
+	}
 }
 
 // mayKeep reports whether the node of a process may have what it wrote at a path. Nodes also keep the files that they
@@ -29,7 +57,7 @@ func (c *change) mayKeep(p *api.Process, at string) bool {
 		return true
 	}
 	lost := slices.ContainsFunc(c.Seen(p).AllStrays(), func(s api.Stray) bool { return s.Path == at })
-	return !c.older().rescuesNeedReports() && !lost && isCopy(p) && endedRecently(p, c.at) &&
+	return !c.older().rescuesNeedReports() && !lost && isCopy(p) && c.endedRecently(p, c.at) &&
 		path.IsAbs(at) && at == path.Clean(at)
 }
 
@@ -89,4 +117,22 @@ func (c *change) forgetStray(from *api.Rescue) {
 		seen.Strays = slices.DeleteFunc(slices.Clone(seen.Strays), func(s api.Stray) bool { return s.Path == from.Path })
 		c.noteSeen(p, &seen)
 	}
+}
+
+// rescuableMax limits the copies with strays that are kept with a deleted app.
+const rescuableMax = 50
+
+// rescuableToKeep returns the copies of a deleted app whose strays can be rescued if it comes back, the newest first.
+func (c *change) rescuableToKeep(d *DeletedApp) (kept []api.Process) {
+	if c.older().straysStayForADay() {
+		return nil
+	}
+	for p := range c.ProcessesOfApp(d.App.Name) {
+		hasRelease := slices.ContainsFunc(d.Releases, func(r api.Release) bool { return r.ID == p.Release })
+		if hasRelease && len(c.KeptStrays(p, c.at)) > 0 {
+			kept = append(kept, *p)
+		}
+	}
+	slices.SortStableFunc(kept, func(a, b api.Process) int { return b.Observed.Finished.Compare(a.Observed.Finished) })
+	return kept[:min(len(kept), rescuableMax)]
 }

@@ -46,7 +46,7 @@ func (l *call) consent() api.Consent {
 	return cmp.Or(api.Consent(l.r.PostForm.Get("consent")), api.ConsentAsk)
 }
 
-// askConsent adds an unchecked box to a form if err has refused its deployment as destructive. The box accepts only the
+// askConsent adds an unchecked box to a form if err has refused its change as destructive. The box accepts only the
 // losses that err names.
 func (f *form) askConsent(err error) {
 	if api.ReasonOf(err) != api.ReasonNeedsConsent {
@@ -54,7 +54,7 @@ func (f *form) askConsent(err error) {
 	}
 	f.Danger = true
 	f.Fields = append([]field{
-		{Name: "accept", Kind: "checkbox", Label: cmp.Or(f.Anyway, "Deploy anyway")},
+		{Name: "accept", Kind: "checkbox", Label: cmp.Or(f.Anyway, "Go ahead anyway")},
 		{Name: "consent", Kind: "hidden", Value: api.ObjectOf(err)},
 	}, f.Fields...)
 }

@@ -40,6 +40,9 @@ func (s *Server) beginRename(ctx context.Context, req request, app string, to ap
 	if err := s.checkStoppable(ctx, v, a, api.OpRename); err != nil {
 		return err
 	}
+	if err := s.confirmStop(ctx, req, v, a, "renaming app "+string(a.Name), allCopies(v, a)); err != nil {
+		return err
+	}
 	active, ok := v.Release(a.Release)
 	rename := api.Rename{To: to, ID: string(req.ids.Operation()), Author: req.actor, Start: ok && !active.Stopped}
 	_, err = s.propose(ctx, req, "rename", state.BeginRename{App: a.Name, Rename: rename})

@@ -6,6 +6,7 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/raftstore/state"
+	"slipway/server/releases"
 )
 
 // proposalCalls implements proposals.Calls.
@@ -52,6 +53,18 @@ func (c proposalCalls) PlanRestart(
 		restarts = append(restarts, state.RestartService{Key: api.ServiceKey{App: a.Name, Service: services[i].Name}})
 	}
 	return restarts, err
+}
+
+// PlanDiscards implements proposals.Calls.
+func (c proposalCalls) PlanDiscards(v *state.View, a *api.App, change *api.ProposedChange) *api.DeploymentPlan {
+	var copies []*api.Process
+	if change.Kind == api.ProposeRestart {
+		services, _ := restarted(v, a, string(change.Service)) // PlanRestart reports the error
+		copies = releases.CopiesOf(v, a.Name, services)
+	} else if _, spec, err := findService(v, a, string(change.Service)); err == nil {
+		copies = releases.StoppedByScale(v, a.Name, spec, &api.ScaleOverride{Count: change.Count})
+	}
+	return releases.PlanStop(v, a, copies)
 }
 
 // CarryPending implements proposals.Calls.

@@ -35,6 +35,10 @@ func (s *Server) ChangePassword(ctx context.Context, r *pb.ChangePasswordRequest
 	}
 	record, _ = v.Volume(a.Name, record.ID) // with its secrets
 	cmd, err := s.passwordCommand(ctx, v, record, r.GetStep())
+	if err == nil && r.GetStep() == "" {
+		users := copiesLinkedTo(v, a, spec.Name.Resource())
+		err = s.confirmStop(ctx, req, v, a, "restarting the services for a new password", users)
+	}
 	if err == nil {
 		_, err = s.propose(ctx, req, "password", cmd)
 	}

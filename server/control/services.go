@@ -109,6 +109,10 @@ func (s *Server) Scale(ctx context.Context, r *pb.ScaleRequest) (*api.ServiceInf
 	if err := cmp.Or(checkResize(v, a, spec, override), checkWriters(v, a, spec, override, r.ShareVolumes)); err != nil {
 		return nil, err
 	}
+	stopped := releases.StoppedByScale(v, a.Name, spec, override)
+	if err := s.confirmStop(ctx, req, v, a, "this change of scale", stopped); err != nil {
+		return nil, err
+	}
 	if r.ShareVolumes != nil {
 		if _, err := s.propose(ctx, req, "share", state.ShareVolumes{Key: key, Allowed: r.GetShareVolumes()}); err != nil {
 			return nil, err
@@ -213,6 +217,9 @@ func (s *Server) Restart(ctx context.Context, r *pb.ServiceRequest) error {
 		return err
 	}
 	req := s.request(ctx, r.GetRequestId())
+	if err := s.confirmStop(ctx, req, v, a, "this restart", releases.CopiesOf(v, a.Name, services)); err != nil {
+		return err
+	}
 	for i := range services {
 		key := api.ServiceKey{App: a.Name, Service: services[i].Name}
 		if err := s.confirmSwitch(ctx, req, key); err != nil { // a database is only ever restarted alone

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"slipway/api"
+	"slipway/api/pb"
 	"slipway/raftstore/state"
 	"slipway/server/releases"
 )
@@ -52,5 +53,40 @@ func TestADeploymentAsksBeforeItDiscardsUploads(t *testing.T) {
 	r.report(api.Seen{Strays: []api.Stray{{Path: "/app/app.db", SQLite: true}}})
 	if err := r.deploy("command: four"); api.ReasonOf(err) != api.ReasonNeedsConsent {
 		t.Fatalf("another path: %v", err)
+	}
+}
+
+// TestReplicasAskBeforeTheyDiscardTheVolumeOfAnImage has copies that get no volume, because nobody knew that they
+// write there.
+func TestReplicasAskBeforeTheyDiscardTheVolumeOfAnImage(t *testing.T) {
+	r := newVolumeRack(t, inherited)
+	r.passes("the first deployment", r.deploy("scale: 2"))
+	r.mounts("", false)
+	for range 2 {
+		r.report(api.Seen{Strays: []api.Stray{{Path: "/var/data/app.db", SQLite: true}}})
+	}
+	r.passes("a third copy", r.scale(&pb.ScaleRequest{Count: new(int32(3))}))
+	r.passes("back to the two that run", r.scale(&pb.ScaleRequest{Reset_: true}))
+	r.passes("allow a shared volume", r.scale(&pb.ScaleRequest{ShareVolumes: new(true)}))
+	for what, err := range map[string]error{
+		"a restart":                    r.s.Restart(t.Context(), &pb.ServiceRequest{App: "shop"}),
+		"one copy":                     r.scale(&pb.ScaleRequest{Count: new(int32(1))}),
+		"one volume for two databases": r.deploy("scale: 2, command: two"),
+	} {
+		if api.ReasonOf(err) != api.ReasonNeedsConsent || !strings.Contains(err.Error(), "/var/data/app.db") {
+			t.Errorf("%s: %v", what, err)
+		}
+	}
+}
+
+func TestFilesThatAVolumeRefusesAreStrays(t *testing.T) {
+	r := newVolumeRack(t)
+	r.passes("the first deployment", r.deploy("command: one"))
+	r.report(api.Seen{})
+	donor, files := api.ProcessID(fmt.Sprint("web", r.n)), api.Stray{Path: "/data", Files: 2}
+	r.report(api.Seen{Refused: []api.RefusedFiles{{Process: donor, Files: files}}})
+	p, _ := r.View().Process(donor)
+	if got := r.View().Seen(p).AllStrays(); len(got) != 1 || got[0] != files {
+		t.Errorf("the old copy has the strays %v", got)
 	}
 }

@@ -1,6 +1,7 @@
 package convox
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -55,7 +56,9 @@ func processRoutes() []route {
 					_, err := c.describeStandIn(test)
 					return c.ok(err)
 				}
-				return c.ok(c.rack.StopProcess(c, c.app(), c.process()))
+				return c.stopCopies("ps stop", func(ctx context.Context) error {
+					return c.rack.StopProcess(ctx, c.app(), c.process())
+				})
 			},
 		},
 		{

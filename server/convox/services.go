@@ -1,6 +1,7 @@
 package convox
 
 import (
+	"context"
 	"slices"
 
 	"slipway/api"
@@ -31,7 +32,11 @@ func serviceRoutes() []route {
 		{
 			method: "POST", path: "/apps/{app}/services/{service}/restart", summary: "Replace the processes of a service",
 			right: rightDeploy, calls: []string{"Restart"},
-			serve: func(c *call) error { return c.ok(c.rack.Restart(c, c.app(), c.service())) },
+			serve: func(c *call) error {
+				return c.stopCopies("restart", func(ctx context.Context) error {
+					return c.rack.Restart(ctx, c.app(), c.service())
+				})
+			},
 		},
 		{
 			method: "GET", path: "/apps/{app}/balancers", summary: "List TCP and UDP ports", right: rightRead,
@@ -98,6 +103,19 @@ func scaleService(c *call) error {
 		memory := api.Bytes(n) * api.MiB
 		s.Memory = &memory
 	}
-	_, err := c.rack.Scale(c, c.app(), c.service(), s)
+	return c.stopCopies("scale", func(ctx context.Context) error {
+		_, err := c.rack.Scale(ctx, c.app(), c.service(), s)
+		return err
+	})
+}
+
+// stopCopies answers a request that may need consent to discard files outside of volumes. The Convox CLI cannot give
+// that consent, so the refusal names the command of the rack's own CLI.
+func (c *call) stopCopies(command string, do func(context.Context) error) error {
+	err := do(client.WithConsent(c, api.ConsentAsk))
+	if api.ReasonOf(err) == api.ReasonNeedsConsent {
+		return api.Errorf(api.CodeConflict, "%s; nothing was changed; to confirm this once, use slipway %s with --yes",
+			err, command).Because(api.ReasonNeedsConsent)
+	}
 	return c.ok(err)
 }

@@ -82,7 +82,9 @@ func sharedParameters(c *calls.Call) (all []parameter) {
 	if c.Method().Input().Fields().ByName(requestID) != nil || c == calls.Session.Call {
 		names = append(names, "Key")
 	}
-	if slices.Contains(c.Effect.Begins, api.OpDeployment) {
+	stopsCopies := []string{"Scale", "Restart", "StopProcess", "StopApp", "RenameApp", "MoveVolume", "BeginRestore",
+		"ChangePassword"}
+	if slices.Contains(c.Effect.Begins, api.OpDeployment) || slices.Contains(stopsCopies, string(c.Method().Name())) {
 		names = append(names, "PlanConsent")
 	}
 	if isPaged(c) {
@@ -140,7 +142,7 @@ const frame = `{
 "securitySchemes": {"token": {"type": "http", "scheme": "bearer"}},
 "parameters": {
 "Key": {"name": "Idempotency-Key", "in": "header", "description": "The same request with the same key takes effect once.", "schema": {"type": "string", "maxLength": 255}},
-"PlanConsent": {"name": "Slipway-Consent", "in": "header", "description": "What to do if the plan of a deployment is destructive, for example because it leaves data behind: yes confirms it, hold requires approval, and ask or no header refuses it.", "schema": {"type": "string"}},
+"PlanConsent": {"name": "Slipway-Consent", "in": "header", "description": "What to do if the plan of a deployment is destructive, for example because it leaves data behind, or if the call would discard files outside of volumes: yes confirms it, hold requires approval for a deployment, and ask or no header refuses it.", "schema": {"type": "string"}},
 "PageLimit": {"name": "limit", "in": "query", "description": "Return at most this many items. Without limit and cursor, the whole list is returned.", "schema": {"type": "integer", "minimum": 1, "maximum": 1000}},
 "PageCursor": {"name": "cursor", "in": "query", "description": "The Slipway-Next-Cursor header of the previous page.", "schema": {"type": "string"}},
 "StreamHeartbeat": {"name": "heartbeat", "in": "query", "description": "Send an empty line at this interval, in seconds.", "schema": {"type": "integer", "minimum": 1, "maximum": 3600}},

@@ -26,10 +26,10 @@ func (rn *Runner) plan(
 	switch p.Change.Kind {
 	case api.ProposeScale:
 		cmd.Scale, err = rn.cfg.Calls.PlanScale(v, a, p)
-		return cmd, nil, err
+		return cmd, nil, cmp.Or(err, rn.checkDiscards(v, a, p))
 	case api.ProposeRestart:
 		cmd.Restarts, err = rn.cfg.Calls.PlanRestart(v, a, p.Change.Service)
-		return cmd, nil, err
+		return cmd, nil, cmp.Or(err, rn.checkDiscards(v, a, p))
 	case api.ProposeRestore:
 		err = planRestore(v, a, p.Change.Backup, ids, &cmd)
 		return cmd, nil, err
@@ -153,6 +153,17 @@ func planRestore(v *state.View, a *api.App, id api.BackupID, ids *api.IDs, cmd *
 		"app %s has no backup with the ID %.80q that can be restored; see: slipway backups -a %[1]s", a.Name, id)
 }
 
+// checkDiscards refuses a restart or a scale that discards files outside of volumes which its proposal does not show.
+func (rn *Runner) checkDiscards(v *state.View, a *api.App, p *state.Proposal) error {
+	now := rn.cfg.Calls.PlanDiscards(v, a, &p.Change)
+	for _, files := range now.Discarded() {
+		if !slices.ContainsFunc(p.Plan.Discarded(), files.SameData) {
+			return api.Errorf(api.CodeConflict, "it now %s, and nobody has confirmed that; propose it again", now.Losses())
+		}
+	}
+	return nil
+}
+
 // Describe gives a new proposal its summary, its difference and its what-if. What does not depend on the values of
 // variables comes first, so that it is the same whether or not there is an error.
 func (rn *Runner) Describe(ctx context.Context, v *state.View, a *api.App, p *state.Proposal) error {
@@ -166,8 +177,10 @@ func (rn *Runner) Describe(ctx context.Context, v *state.View, a *api.App, p *st
 		}
 		change := api.Change{Scale: map[api.ServiceKey]int{{App: a.Name, Service: c.Service}: *c.Count}}
 		p.WhatIf = rn.whatIf(v, change, releases.QuotaRefusal(v, a.Name, change))
+		p.Plan = rn.cfg.Calls.PlanDiscards(v, a, c)
 	case api.ProposeRestart:
 		p.Summary = "restart " + cmp.Or(string(c.Service), "all services")
+		p.Plan = rn.cfg.Calls.PlanDiscards(v, a, c)
 	case api.ProposeRestore:
 		p.Summary, p.Irreversible = "restore backup "+string(c.Backup), true
 	default:

@@ -23,6 +23,8 @@ type Calls interface {
 	PlanScale(v *state.View, a *api.App, p *state.Proposal) (*state.SetScale, error)
 	// PlanRestart returns the commands that restart a service, or all services if name is "".
 	PlanRestart(v *state.View, a *api.App, name api.ServiceName) ([]state.RestartService, error)
+	// PlanDiscards returns the files outside of volumes that a restart or a scale discards; nil if that needs no consent.
+	PlanDiscards(v *state.View, a *api.App, change *api.ProposedChange) *api.DeploymentPlan
 	// CheckHosts refuses services whose host names, ports or certificates are not available.
 	CheckHosts(ctx context.Context, v *state.View, app api.AppName, services []api.ServiceSpec) error
 	// NewRun returns the record of a one-off process that the rack itself starts.

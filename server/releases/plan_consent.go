@@ -76,7 +76,7 @@ func effectOnData(plan *api.DeploymentPlan) string {
 		return "a rollback does not bring that back"
 	}
 	if len(plan.Discarded()) > 0 {
-		return "the node keeps such files for only a day"
+		return "the node keeps such files for at most a week"
 	}
 	return "no data is deleted"
 }
@@ -93,11 +93,7 @@ func advice(v *state.View, plan *api.DeploymentPlan, next Candidate) []string {
 		all = append(all, "the manifest in the source replaces the one that the rack holds; to start from that one, "+
 			"move yours aside and run: slipway init -a "+string(from.App))
 	}
-	for _, d := range plan.Discarded() {
-		if d.Advice != "" && !slices.Contains(all, d.Advice) {
-			all = append(all, d.Advice)
-		}
-	}
+	all = append(all, discardAdvice(plan)...)
 	if len(plan.UntriedHooks()) > 0 {
 		all = append(all, "to choose the command yourself, or none, run slipway init and edit the hook in slipway.yml")
 	}

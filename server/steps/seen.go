@@ -19,7 +19,7 @@ func Portless(r *api.Release) bool {
 }
 
 // Strays says what a process has written outside its volumes, and what has become of it.
-func Strays(p *api.Process, strays []api.Stray) string {
+func Strays(v *state.View, p *api.Process, strays []api.Stray) string {
 	var names, lost []string
 	for _, s := range strays {
 		names = append(names, s.String())
@@ -29,8 +29,8 @@ func Strays(p *api.Process, strays []api.Stray) string {
 	}
 	text := fmt.Sprintf("process %s has written %s, which no volume keeps", p.ID, strings.Join(names, " and "))
 	if !p.Live() && len(lost) < len(names) {
-		until := p.Observed.Finished.Add(api.StraysKept).UTC().Format("2006-01-02 15:04")
-		text += "; its node keeps the files until " + until + " UTC"
+		until := p.Observed.Finished.Add(v.StraysKept(p)).UTC().Format("2006-01-02 15:04")
+		text += "; its node keeps the files until " + until + " UTC, unless its disk fills up"
 	}
 	return text + strings.Join(lost, "")
 }
@@ -97,8 +97,9 @@ func PortAdvice(seen *api.Seen, spec *api.ServiceSpec, held bool) (wrong, advice
 }
 
 // StrayWarning says that a process which has ended had strays, and what to do. spec is its service as it is now.
-func StrayWarning(p *api.Process, strays []api.Stray, spec *api.ServiceSpec, held bool) string {
-	parts := []string{string(p.Service) + ": " + Strays(p, strays)}
+func StrayWarning(v *state.View, p *api.Process, spec *api.ServiceSpec, held bool) string {
+	strays := v.Seen(p).AllStrays()
+	parts := []string{string(p.Service) + ": " + Strays(v, p, strays)}
 	if advice := StrayAdvice(p.App, spec, strays, held); advice != "" {
 		parts = append(parts, advice)
 	}

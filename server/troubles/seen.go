@@ -34,13 +34,13 @@ func (s *search) strays(a *api.App, spec *api.ServiceSpec, copies []*api.Process
 	var all []api.Stray
 	for _, p := range copies {
 		own, kept := s.v.Seen(p).Strays, len(s.v.KeptStrays(p, s.Now)) > 0
-		if len(own) == 0 || !p.Live() && s.Now.Sub(ended(p)) >= api.StraysKept || len(t.Evidence) == straysShown {
+		if len(own) == 0 || !p.Live() && s.Now.Sub(ended(p)) >= s.v.StraysKept(p) || len(t.Evidence) == straysShown {
 			continue
 		}
 		if all == nil {
 			t.Since = p.Created
 		}
-		all, t.Evidence = append(all, own...), append(t.Evidence, steps.Strays(p, own))
+		all, t.Evidence = append(all, own...), append(t.Evidence, steps.Strays(s.v, p, own))
 		if kept {
 			t.State = "left"
 			t.Summary = fmt.Sprintf("an earlier copy of %s left data behind outside a volume", spec.Name)

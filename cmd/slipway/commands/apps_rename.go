@@ -12,7 +12,8 @@ import (
 )
 
 func (s CLI) renameAppCommand() *cobra.Command {
-	return s.NewCommand(shell.Command{
+	var c *cobra.Command
+	c = s.NewCommand(shell.Command{
 		Use: "rename NAME NEW", Names: shell.AppNames, Short: "Rename an app", Args: shell.Between(2, 2),
 		Long: "Rename an app. The rack stops the app, renames it, and starts it again. The app\n" +
 			"keeps its data, backups, releases, custom domains, git repository and tokens.\n" +
@@ -27,13 +28,14 @@ func (s CLI) renameAppCommand() *cobra.Command {
 		},
 		Run: func(ctx context.Context, args []string) error {
 			return s.withApp(func(ctx context.Context, rack *client.Client, app api.AppName) error {
-				return s.renameApp(ctx, rack, app, api.AppName(args[1]))
+				return s.renameApp(ctx, rack, app, api.AppName(args[1]), c.Flag("yes").Value.String() == "true")
 			})(ctx, args[:1])
 		},
 	})
+	return c
 }
 
-func (s CLI) renameApp(ctx context.Context, rack *client.Client, app, to api.AppName) error {
+func (s CLI) renameApp(ctx context.Context, rack *client.Client, app, to api.AppName, yes bool) error {
 	before, err := rack.App(ctx, app)
 	if err != nil {
 		return err
@@ -41,7 +43,11 @@ func (s CLI) renameApp(ctx context.Context, rack *client.Client, app, to api.App
 	var info api.AppInfo
 	title := "Renaming " + string(app) + " to " + shell.OneLine(string(to))
 	err = s.LongStep(title, func(line *shell.Activity) (string, error) {
-		if _, err := rack.RenameApp(ctx, app, to); err != nil {
+		err := s.withStopConsent(ctx, yes, func(ctx context.Context) error {
+			_, err := rack.RenameApp(ctx, app, to)
+			return err
+		})
+		if err != nil {
 			return "", err
 		}
 		if err := s.awaitRenameTurn(ctx, rack, app, line); err != nil {

@@ -11,7 +11,7 @@ import (
 )
 
 func (s CLI) stopAppCommand() *cobra.Command {
-	return s.stopOrStart(shell.Command{
+	return s.addDiscardFlag(s.stopOrStart(shell.Command{
 		Use: "stop [NAME]", Short: "Stop an app and its databases", Example: "  slipway apps stop shop",
 		Long: "Stop an app without deleting anything. The rack stops the app's services, backs\n" +
 			"up its data, and then stops its databases. If a backup fails, you get a warning\n" +
@@ -19,7 +19,7 @@ func (s CLI) stopAppCommand() *cobra.Command {
 			"and its timers do not run.\n\n" +
 			"Run `slipway apps start` to start the app again. Any deployment also starts it,\n" +
 			"including one triggered by a git push.",
-	}, "Stopping ", (*client.Client).StopApp)
+	}, "Stopping ", (*client.Client).StopApp))
 }
 
 func (s CLI) startAppCommand() *cobra.Command {
@@ -37,9 +37,11 @@ func (s CLI) stopOrStart(
 	v.Names, v.Args = shell.AppNames, shell.Between(0, 1)
 	v.Run = s.withApp(func(ctx context.Context, rack *client.Client, app api.AppName) error {
 		var d api.Deployment
-		err := s.Step(what+string(app), func() (_ string, err error) {
-			d, err = begin(rack, ctx, app)
-			return "", err
+		err := s.Step(what+string(app), func() (string, error) {
+			return "", s.withStopConsent(ctx, s.AcceptLosses, func(ctx context.Context) (err error) {
+				d, err = begin(rack, ctx, app)
+				return err
+			})
 		})
 		if err != nil {
 			return err

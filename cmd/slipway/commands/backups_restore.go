@@ -99,7 +99,7 @@ const restoreBackupHelp = "Replace data with a backup. NAME is a database, a buc
 	"A service restarts with its restored volumes. To restore a single file or\n" +
 	"directory, pass --path with its path inside the container; the volumes are then\n" +
 	"backed up first. To rescue files that a process wrote outside its volumes, pass\n" +
-	"the exited process as BACKUP. `slipway status` lists such processes for a day.\n\n" +
+	"the exited process as BACKUP. `slipway status` lists such processes for a week.\n\n" +
 	"With --all, BACKUP is the ID or name of a backup of the whole app. The current\n" +
 	"data is backed up first, and all parts switch at once. If any part fails,\n" +
 	"nothing changes. The app's release stays the same."

@@ -24,7 +24,35 @@ func (s CLI) addYesFlag(c *cobra.Command) {
 // terminal is asked, and the call is repeated with consent to exactly what was shown. Without a terminal, the rack's
 // refusal is the result.
 func (s CLI) withConsent(ctx context.Context, call func(context.Context) error) error {
-	if s.AcceptLosses {
+	return s.askConsent(ctx, s.AcceptLosses, "Deploy anyway?", "deployed", call)
+}
+
+// addDiscardFlag gives a command that stops copies the flag --yes, and returns the command.
+func (s CLI) addDiscardFlag(c *cobra.Command) *cobra.Command {
+	c.Flags().BoolVarP(&s.AcceptLosses, "yes", "y", false,
+		"do not ask for confirmation, even if files outside of volumes are discarded")
+	return c
+}
+
+// withStopConsent is withConsent for a call that stops copies, and may discard their files outside of volumes.
+func (s CLI) withStopConsent(ctx context.Context, yes bool, call func(context.Context) error) error {
+	return s.askConsent(ctx, yes, "Go ahead anyway?", "changed", call)
+}
+
+// beginRestore begins a restore that may stop copies of services.
+func (s CLI) beginRestore(
+	ctx context.Context, rack *client.Client, app api.AppName, r client.RestoreRequest, yes bool,
+) (op api.Operation, err error) {
+	err = s.withStopConsent(ctx, yes, func(ctx context.Context) (err error) {
+		op, err = rack.BeginRestore(ctx, app, r)
+		return err
+	})
+	return op, err
+}
+
+// askConsent repeats a call with the user's answer to a question. verb says what has not happened after a refusal.
+func (s CLI) askConsent(ctx context.Context, yes bool, question, verb string, call func(context.Context) error) error {
+	if yes {
 		return call(client.WithConsent(ctx, api.ConsentAll))
 	}
 	if !s.Attended() {
@@ -38,12 +66,12 @@ func (s CLI) withConsent(ctx context.Context, call func(context.Context) error) 
 		}
 		consent = api.Consent(api.ObjectOf(err))
 		fmt.Fprintf(s.Err, "\nWARNING: %s\n", shell.OneLine(err.Error()))
-		answer, err := s.Ask(ctx, "Deploy anyway? [y/N]")
+		answer, err := s.Ask(ctx, question+" [y/N]")
 		if err != nil {
 			return err
 		}
 		if !strings.EqualFold(answer, "y") && !strings.EqualFold(answer, "yes") {
-			return fmt.Errorf("not confirmed; nothing was deployed")
+			return fmt.Errorf("not confirmed; nothing was %s", verb)
 		}
 	}
 }

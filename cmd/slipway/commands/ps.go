@@ -41,14 +41,14 @@ func (s CLI) psCommand() *cobra.Command {
 			Example: "  slipway ps info pabcdefghij", Args: shell.Between(1, 1),
 			Run: s.OnApp(func(ctx context.Context, c shell.Call) error { return s.processInfo(ctx, c, c.Args[0]) }),
 		}),
-		s.NewCommand(shell.Command{
+		s.addDiscardFlag(s.NewCommand(shell.Command{
 			Use: "stop PROCESS...", Names: shell.ProcessNames, Short: "Stop processes", Example: "  slipway ps stop pabcdefghij",
 			Args: shell.Between(1, -1),
 			Long: "Stop processes. If a process is a copy of a service, the rack starts a\n" +
 				"replacement. A one-off process is not replaced. To run fewer copies, use\n" +
 				"`slipway scale`.",
 			Run: s.OnApp(s.stopProcesses),
-		}),
+		})),
 	)
 	return c
 }
@@ -161,7 +161,9 @@ func (s CLI) processInfo(ctx context.Context, c shell.Call, id string) error {
 func (s CLI) stopProcesses(ctx context.Context, c shell.Call) error {
 	for _, id := range c.Args {
 		err := s.Step("Stopping "+id, func() (string, error) {
-			return "", c.Rack.StopProcess(ctx, c.App, api.ProcessID(id))
+			return "", s.withStopConsent(ctx, s.AcceptLosses, func(ctx context.Context) error {
+				return c.Rack.StopProcess(ctx, c.App, api.ProcessID(id))
+			})
 		})
 		if err != nil {
 			return err

@@ -43,7 +43,11 @@ func (s CLI) passwordCommand() *cobra.Command {
 						return err
 					}
 				}
-				begun, err := rack.ChangePassword(ctx, app, r.Name, step)
+				var begun api.VolumeRecord
+				err := s.withStopConsent(ctx, yes, func(ctx context.Context) (err error) {
+					begun, err = rack.ChangePassword(ctx, app, r.Name, step)
+					return err
+				})
 				if err != nil {
 					return err
 				}

@@ -33,7 +33,8 @@ func (s CLI) newRestartCommand(v shell.Command) *cobra.Command {
 	c := s.NewCommand(v)
 	c.Flags().BoolVarP(&wait, "wait", "w", true, "wait until every process is replaced")
 	c.Flags().BoolVarP(&yes, "yes", "y", false,
-		"do not ask for confirmation, even if a database would lose data when it switches over")
+		"do not ask for confirmation, even if a database would lose data when it switches over, "+
+			"or files outside of volumes are discarded")
 	return c
 }
 
@@ -53,7 +54,8 @@ func (s CLI) restart(ctx context.Context, c shell.Call, service api.ServiceName,
 		if err != nil {
 			return "", err
 		}
-		if err := c.Rack.Restart(ctx, c.App, service); err != nil || !wait {
+		err = s.withStopConsent(ctx, yes, func(ctx context.Context) error { return c.Rack.Restart(ctx, c.App, service) })
+		if err != nil || !wait {
 			return "", err
 		}
 		return "", s.awaitConverged(ctx, c.Rack, c.App, service, old)

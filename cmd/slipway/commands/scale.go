@@ -86,6 +86,7 @@ func (s CLI) scaleCommand() *cobra.Command {
 	c.Flags().BoolVar(&share, "share-volumes", false, "let several copies write to the same volumes")
 	c.Flags().BoolVar(&reset, "reset", false, "go back to the values in the manifest")
 	c.Flags().BoolVarP(&wait, "wait", "w", true, "wait until the copies are ready")
+	s.addDiscardFlag(c)
 	return c
 }
 
@@ -165,7 +166,11 @@ func (s CLI) applyScale(
 	if err != nil {
 		return before, err
 	}
-	info, err := rack.Scale(ctx, app, service, change)
+	var info api.ServiceInfo
+	err = s.withStopConsent(ctx, s.AcceptLosses, func(ctx context.Context) (err error) {
+		info, err = rack.Scale(ctx, app, service, change)
+		return err
+	})
 	if err != nil || !wait {
 		return info, err
 	}

@@ -46,7 +46,12 @@ func (s CLI) moveVolume(ctx context.Context, c shell.Call, node string, yes bool
 		}
 	}
 	err = s.LongStep("Moving "+owner, func(line *shell.Activity) (string, error) {
-		begun, err := c.Rack.MoveVolume(confirmed(ctx), v.App, v.ID, node)
+		confirmed := yes || v.Resource != "" // the question above has named what a database loses
+		var begun api.VolumeRecord
+		err := s.withStopConsent(ctx, confirmed, func(ctx context.Context) (err error) {
+			begun, err = c.Rack.MoveVolume(ctx, v.App, v.ID, node)
+			return err
+		})
 		if err != nil {
 			return "", err
 		}

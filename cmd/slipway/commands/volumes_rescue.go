@@ -37,8 +37,8 @@ func (r *volumeRestore) rescue(
 		}
 	}
 	for i, one := range all {
-		op, err := rack.BeginRestore(ctx, app,
-			client.RestoreRequest{Process: id, Stray: one.Path, Path: one.To, Save: i == 0 && !r.noBackup})
+		op, err := r.cli.beginRestore(ctx, rack, app,
+			client.RestoreRequest{Process: id, Stray: one.Path, Path: one.To, Save: i == 0 && !r.noBackup}, r.yes)
 		var before api.BackupID
 		if err == nil {
 			before, err = r.cli.awaitSaved(ctx, rack, &op)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"slipway/api"
+	"slipway/api/client"
 	"slipway/api/pb"
 	"slipway/api/tree"
 	"slipway/cmd/slipway/commands"
@@ -224,6 +225,7 @@ func (s *session) restore(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveMax)
 	defer cancel()
+	ctx = client.WithConsent(ctx, api.ConsentAll) // or the developer's files would stay in the running app
 	for service := range s.touched {
 		if err := s.rack.Restart(ctx, s.app, service); err != nil {
 			return err

@@ -90,15 +90,13 @@ func stopProcesses(v *state.View, app api.AppName) (cmds []state.Command, live b
 // ones of each slot, and the last one that ran. One-offs have a rule of their own.
 func processes(v *state.View, a *api.App, now time.Time, r *state.Reap) {
 	ended, runs := map[historyKey][]*api.Process{}, map[runsKey][]*api.Process{}
+	rescuable := rescuableProcesses(v, a.Name, now)
 	for p := range v.ProcessesOfApp(a.Name) {
-		if p.Live() {
+		if p.Live() || rescuable[p.ID] {
 			continue
 		}
 		if b, ok := v.Build(p.Build); ok && !b.Status.Ended() {
 			continue // its result is still needed
-		}
-		if len(v.KeptStrays(p, now)) > 0 {
-			continue // they can be rescued
 		}
 		if isOneOff(p) {
 			of := runsKey{p.Service, succeeded(p)}

@@ -117,7 +117,7 @@ func (p *pass) noteSeen(s *api.ServiceReceipt, d *api.Deployment, spec *api.Serv
 				s.NotHTTP = spec.Port.Number
 			}
 		} else if len(seen.Strays) > 0 && !q.DrainSince.Before(d.Created) {
-			s.Warnings = append(s.Warnings, steps.StrayWarning(q, seen.Strays, spec, steps.HoldsManifest(p.v, d.Release)))
+			s.Warnings = append(s.Warnings, steps.StrayWarning(p.v, q, spec, steps.HoldsManifest(p.v, d.Release)))
 		}
 	}
 }
