@@ -44,6 +44,8 @@ func readCompose(ctx context.Context, s Terminal, r Request, file string) (m Man
 	var here *checkout
 	if r.local() {
 		o.Git = gitIn(ctx, s, r.Dir)
+	} else {
+		o.Had = parseSentValues(newest.Env).had
 	}
 	if r.local() && !r.Development { // values for a developer's session must not stay in the app
 		here = openCheckout(o.Shell, r.Dir, o.Git)
@@ -54,6 +56,9 @@ func readCompose(ctx context.Context, s Terminal, r Request, file string) (m Man
 	app, err := compose.Read(ctx, o)
 	if err != nil {
 		return m, err
+	}
+	if !r.local() {
+		rememberSent(app, newest.Env, r.Compose.Pushed)
 	}
 	m = ManifestFile{Name: app.File, Text: app.Manifest, Compose: app, newest: newest.ID, checkout: here}
 	if r.Alone && !r.FilesOnly { // nobody has the file in a repository, so the rack keeps its manifest
@@ -176,6 +181,12 @@ func (m ManifestFile) CheckVariables(app api.AppName) error {
 		return nil
 	}
 	names := m.Compose.Conflicts
+	if m.checkout == nil {
+		return api.Errorf(api.CodeConflict, "nothing was deployed, because the source has new values for variables "+
+			"that app %[1]s already has, and the rack cannot tell which are right: %[2]s; to use a new value, set it "+
+			"in the app first: slipway env set %[3]s=VALUE -a %[1]s; to keep the app's, remove it from the env file",
+			app, strings.Join(names, ", "), names[0])
+	}
 	return api.Errorf(api.CodeConflict, "nothing was deployed, because these variables have changed both here and in "+
 		"app %[1]s: %[2]s; to keep the app's value, copy it into your env file: slipway env get %[3]s -a %[1]s; to use "+
 		"yours, run: slipway env set %[3]s=VALUE -a %[1]s; or add --update-env to use all values here",

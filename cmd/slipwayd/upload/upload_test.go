@@ -2,6 +2,7 @@ package upload
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -47,6 +48,48 @@ func TestComposeFilesAreRead(t *testing.T) {
 	if src.Set["OWN"] != "from-the-file" || !strings.Contains(src.Manifest, "shop:1") ||
 		!strings.Contains(fmt.Sprint(src.Notes), "port 22") {
 		t.Errorf("the source is %+v", src)
+	}
+}
+
+// TestAChangedEnvFileIsNeverIgnored: an upload or a commit has no checkout, so the app remembers its env files.
+func TestAChangedEnvFileIsNeverIgnored(t *testing.T) {
+	for _, c := range []struct {
+		name      string
+		committed bool
+		app, file string // the values after both were "leaked"
+		want      string // "" for a refusal
+	}{
+		{"a commit changes it", true, "leaked", "rotated", "rotated"},
+		{"an upload may be stale", false, "leaked", "rotated", ""},
+		{"the app has changed, and a commit has not", true, "own", "leaked", "own"},
+		{"the app has changed, and an upload has not", false, "own", "leaked", "own"},
+		{"both have changed", true, "own", "rotated", ""},
+		{"both have the new value", false, "rotated", "rotated", "rotated"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			env := map[string]string{}
+			deploy := func(value string) error {
+				u := uploaded(t, ".env", "PASSWORD="+value, "compose.yaml", web+"    environment: [A=$PASSWORD]\n")
+				u.Committed = c.committed
+				u.Earlier = func() (string, map[string]string, error) { return "", env, nil }
+				src, err := Read(t.Context(), u)
+				if err == nil {
+					maps.Copy(env, src.Set)
+				}
+				return err
+			}
+			if err := deploy("leaked"); err != nil {
+				t.Fatal(err)
+			}
+			env["PASSWORD"] = c.app
+			err := deploy(c.file)
+			if c.want == "" && (api.CodeOf(err) != api.CodeConflict || !strings.Contains(err.Error(), "PASSWORD")) {
+				t.Errorf("want a refusal that names the variable, got: %v", err)
+			}
+			if c.want != "" && (err != nil || env["PASSWORD"] != c.want) {
+				t.Errorf("the value is %q, want %q; the error is: %v", env["PASSWORD"], c.want, err)
+			}
+		})
 	}
 }
 
