@@ -3,12 +3,10 @@ package real
 import (
 	"bufio"
 	"net"
-	"net/http"
 	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -42,7 +40,8 @@ func signUp(forge app) {
 	})
 }
 
-// TestGiteaWithoutVolumes: its SQLite file and an upload survive a deployment, if the user does what the rack says.
+// TestGiteaWithoutVolumes: the Compose file has no volume, but the image declares one, so the SQLite file and an upload
+// survive a deployment and a restart without a question.
 func TestGiteaWithoutVolumes(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
@@ -54,30 +53,15 @@ func TestGiteaWithoutVolumes(t *testing.T) {
 	forge.open("/user/settings").submit("avatar", fields{"source": "local"}, upload{"avatar", "boat.png", photo(t)})
 	avatar := forge.open("/skipper").find(`src="[^"]*(/avatars/\w+)`)
 	picture := forge.open(avatar).text
-	forge.Await("the trouble", 2*time.Minute, func() (string, bool) {
-		said, code := forge.Slipway("status", "-a", forge.name)
-		return said, code != 0 && strings.Contains(said, "gitea.db") && strings.Contains(said, "avatars")
-	})
 
 	forge.write(".env", "ROUND=2")
-	receipt := forge.typed("deploy", forge.dir, "--update-env")
-	t.Log(receipt)
-	advice := regexp.MustCompile(`(?s)(volumes: \[.*?\]).*slipway (backups restore server \w+)`).FindStringSubmatch(receipt)
-	if lost, err := forge.another().try("/skipper"); advice == nil || err != nil || lost.status != http.StatusNotFound {
-		t.Fatalf("the receipt must advise, and the user be gone: %v, %s", err, lost)
+	for _, command := range [][]string{{"deploy", forge.dir}, {"restart"}} {
+		t.Log(forge.typed(command[0], command[1:]...))
+		forge.another().open("/skipper").shows(avatar)
+		forge.another().open(avatar).shows(picture)
 	}
-	forge.write("compose.override.yaml", "services: {server: {"+advice[1]+"}}")
-	forge.typed("deploy", forge.dir)
-	t.Log(forge.Must(append(strings.Fields(advice[2]), "-a", forge.name, "--yes")...))
-
-	forge.write(".env", "ROUND=3")
-	forge.typed("deploy", forge.dir, "--update-env")
-	forge.another().open("/skipper").shows(avatar)
-	forge.another().open(avatar).shows(picture)
-	said, _ := forge.Slipway("status", "-a", forge.name)
-	t.Log(said)
-	if strings.Contains(said, strings.Fields(advice[2])[3]) {
-		t.Error("the status still names the process whose files were moved")
+	if said, _ := forge.Slipway("status", "-a", forge.name); strings.Contains(said, "gitea.db") {
+		t.Errorf("the status names a file that is in a volume: %s", said)
 	}
 }
 
