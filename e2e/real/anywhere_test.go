@@ -137,6 +137,7 @@ func (a anywhere) develop(args ...string) (said string, end func()) {
 // TestOneManifestRunsEverywhere: on three nodes, by slipway start, and at the emulator of AWS.
 func TestOneManifestRunsEverywhere(t *testing.T) {
 	need.Long(t)
+	need.Program(t, "openssl")
 	a := startAnywhere(t, rig.Config{Servers: 3, Nodes: 3})
 	t.Log(a.Must("deploy", anywhereSource, "-a", "shop"))
 	a.answers("shop", "/check", "all is well")
@@ -238,21 +239,47 @@ func (a anywhere) inABrowser(app api.AppName) {
 	}
 }
 
-// atAWS gives the rack an account at moto. That has no servers behind the addresses of its databases and caches, so a
-// proxy puts those of real ones into its answers.
-func (a anywhere) atAWS() {
+// standIns deploys a database and a cache that take the place of those at AWS, and returns their IP addresses by
+// service. Like a new cache at AWS, this one speaks only TLS.
+func (a anywhere) standIns() map[api.ServiceName]string {
 	dir := a.T.TempDir()
 	must(a.T, os.WriteFile(dir+"/slipway.yml", []byte(`resources:
   rds: {type: postgres, image: "postgres:15", login: {password: ""}}
-  cache: {type: redis, image: redis, login: {password: ""}}
+services:
+  cache:
+    build: .
+    ports: [6379]
+    command: >-
+      redis-server --protected-mode no --port 0 --tls-port 6379 --tls-auth-clients no
+      --tls-cert-file /cert.pem --tls-key-file /key.pem
 `), 0o644))
+	must(a.T, os.WriteFile(dir+"/Dockerfile", []byte("FROM redis\nCOPY --chmod=644 cert.pem key.pem /\n"), 0o644))
+	must(a.T, exec.Command("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=cache",
+		"-keyout", dir+"/key.pem", "-out", dir+"/cert.pem").Run())
 	a.Must("deploy", dir, "-a", "behind")
-	behind := map[api.ServiceName]string{}
 	all, err := a.Processes(a.T.Context(), client.ProcessFilter{App: "behind"})
 	must(a.T, err)
+	addresses := map[api.ServiceName]string{}
 	for _, p := range all {
-		behind[p.Service] = p.Addr
+		addresses[p.Service] = p.Addr
 	}
+	return addresses
+}
+
+// trustingSource returns a copy of the app that accepts the cache's certificate, which Amazon has not signed.
+func (a anywhere) trustingSource() string {
+	dir := a.T.TempDir()
+	must(a.T, os.CopyFS(dir, os.DirFS(anywhereSource)))
+	dockerfile, err := os.ReadFile(dir + "/Dockerfile")
+	must(a.T, err)
+	must(a.T, os.WriteFile(dir+"/Dockerfile", append(dockerfile, "ENV NODE_TLS_REJECT_UNAUTHORIZED=0\n"...), 0o644))
+	return dir
+}
+
+// atAWS gives the rack an account at moto. That has no servers behind the addresses of its databases and caches, so a
+// proxy puts those of real ones into its answers.
+func (a anywhere) atAWS() {
+	behind := a.standIns()
 	moto, err := url.Parse(awsfake.Moto(a.T))
 	must(a.T, err)
 	proxy := httptest.NewUnstartedServer(&httputil.ReverseProxy{
@@ -263,7 +290,7 @@ func (a anywhere) atAWS() {
 			}
 			text, err := io.ReadAll(r.Body)
 			if r.Request.Method == http.MethodPost {
-				for name, made := range map[api.ServiceName]string{"resource-rds": "rds", "resource-cache": "cache"} {
+				for name, made := range map[api.ServiceName]string{"resource-rds": "rds", "cache": "cache"} {
 					text = regexp.MustCompile(`[\w.-]+\.`+made+`\.amazonaws\.com`).ReplaceAll(text, []byte(behind[name]))
 				}
 				r.Header.Set("Content-Length", fmt.Sprint(len(text)))
@@ -280,7 +307,7 @@ func (a anywhere) atAWS() {
 	defer proxy.Close()
 
 	a.In(awsfake.SecretKey).Must("aws", "set", "--region", awsfake.Region, "--endpoint", proxy.URL, "--access-key", awsfake.AccessKey)
-	a.Must("deploy", anywhereSource, "-a", "cloud")
+	a.Must("deploy", a.trustingSource(), "-a", "cloud")
 	a.answers("cloud", "/check", "all is well")
 	a.Must("deploy", anywhereSource, "-a", "shop")
 	a.answers("shop", "/read/signed", "by URL")
