@@ -95,10 +95,15 @@ func resolve(declared []EnvEntry, env map[string]string) (values map[string]stri
 	return values, missing
 }
 
+// EnvFileHashes is the variable in which an app remembers the env files of its last upload or pushed commit. It is for
+// the next deployment, so no service needs to receive it.
+const EnvFileHashes = "SLIPWAY_ENV_FILE_HASHES"
+
 // unused lists the variables of the environment that no service receives and that the manifest does not use. vars are
 // those in its text.
 func (l *loader) unused(m *Manifest, vars []string) []string {
 	left := maps.Clone(l.env)
+	delete(left, EnvFileHashes)
 	for _, s := range m.Services {
 		for name := range s.Env {
 			delete(left, name)

@@ -30,6 +30,7 @@ func TestUndeliveredNamesVariablesThatNoServiceReceives(t *testing.T) {
 		},
 		"many":           {services, many, "V48, V49 and 10 more: list variables"},
 		"no environment": {services, nil, ""},
+		"the rack's own": {services, map[string]string{EnvFileHashes: "A:1"}, ""},
 	} {
 		m, err := Load(c.text, Options{Env: c.env})
 		if err != nil {

@@ -7,20 +7,19 @@ import (
 	"slices"
 	"strings"
 
+	"slipway/manifest"
 	"slipway/source/compose"
 )
 
-// sentVariable is the variable in which an app remembers the env files of its last upload or pushed commit. Those have
-// no checkout that could remember them. As a variable, the record is encrypted, and is rolled back with the values.
-const sentVariable = "SLIPWAY_ENV_FILE_HASHES"
-
-// sentValues has a short hash of each value in those env files, by the name of its variable.
+// sentValues has a short hash of each value in the env files of an upload or a pushed commit, by the name of its
+// variable. Those have no checkout that could remember them, so the app does, in a variable. There the record is
+// encrypted, and is rolled back with the values.
 type sentValues map[string]string
 
 // parseSentValues reads the record in an app's variables.
 func parseSentValues(env map[string]string) sentValues {
 	sent := sentValues{}
-	for pair := range strings.FieldsSeq(env[sentVariable]) {
+	for pair := range strings.FieldsSeq(env[manifest.EnvFileHashes]) {
 		name, hash, _ := strings.Cut(pair, ":")
 		sent[name] = hash
 	}
@@ -62,7 +61,7 @@ func rememberSent(app *compose.App, env map[string]string, committed bool) {
 			app.Conflicts = append(app.Conflicts, name)
 		}
 	}
-	if record := sent.String(); record != env[sentVariable] {
-		app.Set[sentVariable] = record
+	if record := sent.String(); record != env[manifest.EnvFileHashes] {
+		app.Set[manifest.EnvFileHashes] = record
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"slipway/api"
+	manifests "slipway/manifest"
 )
 
 func TestAGitConnectionIsAWorkflow(t *testing.T) {
@@ -49,7 +50,11 @@ func TestARefusedCommitLeavesNoVariables(t *testing.T) {
 		}
 		has := func(app api.AppName, want string) {
 			t.Helper()
-			if env, _, err := r.Env(r.ctx, app, ""); err != nil || fmt.Sprint(env) != want {
+			env, _, err := r.Env(r.ctx, app, "")
+			if len(env) > 1 { // the values come with their hashes
+				delete(env, manifests.EnvFileHashes)
+			}
+			if err != nil || fmt.Sprint(env) != want {
 				t.Errorf("%s has %v, want %s: %v", app, env, want, err)
 			}
 		}
