@@ -100,7 +100,10 @@ func (s *supervisor) recordResult(a *api.Assignment, l Local, r actionResult) Lo
 		s.log.Warn("action failed", "process", s.id, "action", r.act.String(), "err", r.err)
 		return l
 	}
-	l.Failures, l.Error, l.Code, l.Status.NoVolume = 0, "", "", false
+	l.Failures, l.Error, l.Code = 0, "", ""
+	if !l.Status.State.Ended() { // the report of why it has ended may not have been sent yet
+		l.Status.NoVolume = false
+	}
 	switch r.act {
 	case ActPull:
 		l.Image = true
