@@ -27,6 +27,8 @@ type imageEntrance struct {
 	keeps bool
 	// slow means that each use takes a day, so that only the mirror that is behind is tested.
 	slow bool
+	// newApp means that each use creates an app, which has no image yet that the mirror's could replace.
+	newApp bool
 }
 
 const taggedApp = "services:\n  web: {image: app, port: 3000}\n"
@@ -61,6 +63,28 @@ func TestCurrentImageAtEveryEntrance(t *testing.T) {
 				}
 				x.outside.with(func() { x.outside.down, x.outside.downloads = false, 0 })
 				x.gets(e, 3, current, false)
+			})
+		})
+	}
+}
+
+// TestNoEntranceGoesBackToAMirrorsImage: an app runs the current image, its registry is down, and the mirror is behind.
+func TestNoEntranceGoesBackToAMirrorsImage(t *testing.T) {
+	need.Time(t)
+	for _, e := range slices.Concat(deployingEntrances(), gitImageEntrances(), fetchingEntrances()) {
+		if e.slow || e.newApp {
+			continue
+		}
+		t.Run(e.name, func(t *testing.T) {
+			withRealPulls(t, func(x *pullingRack) {
+				old, current := x.outside.push(x.rack), x.outside.push(x.rack)
+				x.outside.with(func() { x.outside.current, x.outside.mirrored = current, old })
+				e.prepare(x)
+				x.builds()
+				x.through(e, 1)
+				x.types(x.applyCommand("settings: {registry_mirrors: {docker.io: " + mirrorHost + "}}"))
+				x.outside.with(func() { x.outside.down = true })
+				x.doesNotGoBack(e, old)
 			})
 		})
 	}
@@ -124,6 +148,20 @@ func (x *pullingRack) failsWithoutAMirror(e imageEntrance) {
 	for _, b := range x.through(e, 1) {
 		if api.CodeOf(b.err) != api.CodeUnavailable || strings.Contains(b.err.Error(), "mirror") {
 			x.t.Errorf("while the registry is down, the build has %v: %v", b.images, b.err)
+		}
+	}
+}
+
+// doesNotGoBack checks that an app with the current image does not get the mirror's older one.
+func (x *pullingRack) doesNotGoBack(e imageEntrance, old string) {
+	for _, b := range x.through(e, 2) {
+		if b.err != nil && !strings.Contains(b.err.Error(), "may be older") {
+			x.t.Errorf("the build fails for another reason: %v", b.err)
+		}
+		for service, image := range b.images {
+			if image.Digest == old {
+				x.t.Errorf("%s went back to the mirror's image\n%s", service, b.log)
+			}
 		}
 	}
 }
@@ -210,9 +248,9 @@ func (x *pullingRack) attempt(line string) {
 	}
 }
 
-func (x *pullingRack) overHTTP() httpCaller {
-	c := httpCaller{rack: x.rack, http: (&convox{r: x.rack}).program().http, header: map[string][]string{}}
-	return c.with("Authorization", "Bearer "+strings.TrimSpace(x.file(server.AdminTokenFile)))
+func (r *rack) overHTTP() httpCaller {
+	c := httpCaller{rack: r, http: (&convox{r: r}).program().http, header: map[string][]string{}}
+	return c.with("Authorization", "Bearer "+strings.TrimSpace(r.file(server.AdminTokenFile)))
 }
 
 func (x *pullingRack) upload(text string) api.DeployStarted {
@@ -232,14 +270,16 @@ func deployingEntrances() []imageEntrance {
 	again := func(enter func(*pullingRack, int)) func(*pullingRack) { return func(x *pullingRack) { enter(x, 0) } }
 	plain := file("slipway.yml", taggedApp)
 	withInit := file("slipway.yml", "services:\n  web: {image: app, initContainer: {image: setup, command: [exit, '0']}}\n")
-	withCompose := file("compose.yaml", "services:\n  web: {image: app, ports: ['3000:3000']}\n  side: {image: other}\n")
+	const compose = "services:\n  web: {image: app, ports: ['3000:3000']}\n  side: {image: other}\n"
+	withCompose := file("compose.yaml", compose)
+	pasted := func(x *pullingRack, _ int) { x.submitForm("apps/shop/deploy", url.Values{"compose": {compose}}) }
 	return []imageEntrance{
 		{name: "deploy", calls: "CreateBuild", prepare: again(plain), enter: plain},
 		{name: "init container", prepare: again(withInit), enter: withInit},
 		{name: "Compose", prepare: again(withCompose), enter: withCompose},
 		{name: "deploy --image", calls: "ChangeManifest", prepare: deploysTheImage,
 			enter: func(x *pullingRack, _ int) { x.attempt("slipway deploy --image app -a shop") }},
-		{name: "template", prepare: func(x *pullingRack) {
+		{name: "template", newApp: true, prepare: func(x *pullingRack) {
 			ours := api.Catalogue{Name: "ours", URL: "https://git.test/ours", Commit: strings.Repeat("a", 40)}
 			x.must(nil, x.PutCatalogue(x.ctx, ours))
 		}, enter: func(x *pullingRack, n int) {
@@ -253,6 +293,7 @@ func deployingEntrances() []imageEntrance {
 				defer c.http.CloseIdleConnections()
 				return string(c.expect("WaitForDeploy", fmt.Sprintf(`{"app": "shop", "build": %q}`, b.ID), 200, ""))
 			}},
+		{name: "console", prepare: again(withCompose), enter: pasted},
 		{name: "Convox", prepare: deploysTheImage, enter: buildsLikeConvox},
 	}
 }
@@ -290,9 +331,9 @@ func gitImageEntrances() []imageEntrance {
 	pushed := func(x *pullingRack) { x.git.push(commit(0)) }
 	var printed string
 	return []imageEntrance{
-		{name: "connect", calls: "ConnectGit", prepare: pushed,
+		{name: "connect", calls: "ConnectGit", newApp: true, prepare: pushed,
 			enter: func(x *pullingRack, n int) { connect(x, api.AppName(fmt.Sprint("shop", n))) }},
-		{name: "rack file", calls: "ApplyRack", prepare: pushed, enter: func(x *pullingRack, n int) {
+		{name: "rack file", calls: "ApplyRack", newApp: true, prepare: pushed, enter: func(x *pullingRack, n int) {
 			x.types(x.applyCommand(fmt.Sprintf("apps: {shop%d: {git: {repository: acme/shop}}}", n)))
 		}},
 		{name: "git deploy", calls: "DeployGit", prepare: connected,

@@ -2,8 +2,6 @@ package bubble
 
 import (
 	"fmt"
-	"html"
-	"io"
 	"net/http"
 	"net/url"
 	"strings"
@@ -50,30 +48,6 @@ func (r *rack) runBecomes(app api.AppName, commit string, status api.GitRunStatu
 	return r.gitUntil(app, "a run that is "+string(status), func(g api.GitInfo) bool {
 		return len(g.Runs) > 0 && g.Runs[0].Commit == commit && g.Runs[0].Status == status && g.Problem == ""
 	})
-}
-
-// submitForm opens a form of the console as the admin, sends it, and returns the page that follows.
-func (r *rack) submitForm(path string, form url.Values) (page string) {
-	r.t.Helper()
-	c := (&convox{r: r}).program()
-	defer c.http.CloseIdleConnections()
-	cookie := c.signIn(strings.TrimSpace(r.file(server.AdminTokenFile)))
-	for _, method := range []string{http.MethodGet, http.MethodPost} {
-		for _, field := range hiddenField.FindAllStringSubmatch(page, -1) {
-			form.Set(field[1], html.UnescapeString(field[2]))
-		}
-		request := c.form("/console/"+path, form)
-		request.Method = method
-		request.Header.Set("Cookie", cookie)
-		answer, err := c.http.Do(request)
-		r.must(nil, err)
-		body, err := io.ReadAll(answer.Body)
-		answer.Body.Close()
-		if page = string(body); err != nil || answer.StatusCode != http.StatusOK {
-			r.t.Fatalf("%s %s: %s, %v\n%s", method, path, answer.Status, err, page)
-		}
-	}
-	return html.UnescapeString(page)
 }
 
 func TestGitByPublicURL(t *testing.T) {

@@ -1,6 +1,9 @@
 package bubble
 
 import (
+	"fmt"
+	"net/http"
+	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -126,6 +129,33 @@ func TestAnUndoAsksTheNodeFirst(t *testing.T) {
 		})
 		r.types("slipway backups undo web --generation 1 --yes -a shop", "Reverting web... OK", "Waiting for web... OK")
 	})
+}
+
+// TestAnUndoAsksTheNodeFirstAtEveryEntrance tries the console and HTTP, where the test above tries the CLI.
+func TestAnUndoAsksTheNodeFirstAtEveryEntrance(t *testing.T) {
+	for name, undo := range map[string]func(r *rack, id api.VolumeID) (answer string){
+		"console": func(r *rack, id api.VolumeID) string {
+			page, _ := r.tryForm("apps/shop/data/revert?volume="+string(id), url.Values{"confirm": {"web"}})
+			return page
+		},
+		"HTTP": func(r *rack, id api.VolumeID) string {
+			c := r.overHTTP()
+			defer c.http.CloseIdleConnections()
+			request := fmt.Sprintf(`{"app": "shop", "volume": %q, "generation": 1}`, id)
+			return string(c.expect("RevertVolume", request, http.StatusConflict, ""))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, []string{"n1", "n2"}, func(r *rack) {
+				home := r.withAutoRestore()
+				r.types("slipway volumes move web --yes -a shop")
+				r.readyOn(2)
+				home.powerOff()
+				r.mentions("the undo", undo(r, r.volume().ID), "does not answer; nothing was changed")
+				r.staysOn(2, time.Minute)
+			})
+		})
+	}
 }
 
 // TestARestoreTakesItsBackupAfterAnotherOne, instead of going without it or being refused.
