@@ -23,8 +23,12 @@ const outputMax = 500
 // Check returns an error unless a program is in dir, and only its owner can change it. Users choose among the programs
 // there, and must not be able to run anything else on the server. flag is the one that sets dir.
 func Check(dir, path, flag string) error {
+	if dir == "" {
+		return api.Errorf(api.CodeInvalid,
+			"this server has no directory for programs such as %s; run slipwayd server with %s", path, flag)
+	}
 	below, err := filepath.Rel(dir, path)
-	if dir == "" || err != nil || !filepath.IsLocal(below) {
+	if err != nil || !filepath.IsLocal(below) {
 		return api.Errorf(api.CodeInvalid,
 			"the program %s is not in %s; put it there on all servers, or set their flag %s", path, dir, flag)
 	}
