@@ -46,6 +46,8 @@ type App struct {
 	// Closed means that all its services are closed, see ServiceSpec.Closed. Confined means that it may call no other app.
 	Closed   bool `json:"closed,omitzero" since:"12"`
 	Confined bool `json:"confined,omitzero" since:"12"`
+	// Allowances open services of the app to other apps, sorted by service and caller.
+	Allowances []Allowance `json:"allowances,omitempty" since:"16"`
 	// Trial means that it is the clone in which the rack tries an update. It reaches nothing but its own services.
 	Trial bool `json:"trial,omitzero" since:"13"`
 	// Mail says whether a clone may send mail.

@@ -24,6 +24,8 @@ type Rack struct {
 	FormerConsole string `json:",omitzero" since:"12"`
 	// Closed means that all apps are closed, see api.App.
 	Closed bool `json:",omitzero" since:"12"`
+	// Closing is how far an upgraded rack is with closing its apps by default. ConfigureRack keeps it.
+	Closing ClosingStage `json:",omitzero" since:"16"`
 	// Encryption is how nodes send the packets of processes. ConfigureRack keeps it.
 	Encryption api.EncryptionPhase `json:",omitzero" since:"12"`
 	// Former are the domains that the rack had before, the last one first.
@@ -62,7 +64,7 @@ func (cmd ConfigureRack) apply(c *change) *api.Error {
 	cmd.Rack.Encryption, cmd.Rack.Settings = c.rack.Encryption, c.rack.Settings
 	cmd.Rack.Former, cmd.Rack.DomainSet = c.rack.Former, c.rack.DomainSet
 	cmd.Rack.UserNamespaces, cmd.Rack.Release = c.rack.UserNamespaces, c.rack.Release
-	cmd.Rack.LeasesExtended = c.rack.LeasesExtended
+	cmd.Rack.LeasesExtended, cmd.Rack.Closing = c.rack.LeasesExtended, c.rack.Closing
 	if c.rack.DomainSet {
 		cmd.Rack.Domain = c.rack.Domain
 	} else if !c.older().formerDomainsAreDropped() && cmd.Rack.Domain != c.rack.Domain {

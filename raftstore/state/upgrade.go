@@ -28,4 +28,7 @@ func (c *change) upgradeFrom(from older) {
 			c.numberDeployments(a)
 		}
 	}
+	if ends(older.appsAreOpen) {
+		c.beginClosing()
+	}
 }
