@@ -39,6 +39,7 @@ part routercpu SLIPWAY_BENCH_ROUTER_CPU ./agent/router TestBenchCPU
 part reconnects SLIPWAY_BENCH_RECONNECTS ./agent/router TestBenchReconnects
 part network SLIPWAY_BENCH_NET ./agent/network
 part wireguard SLIPWAY_BENCH_WIREGUARD ./agent/network TestBenchEncryption
+part kernelwireguard SLIPWAY_BENCH_KERNEL_WIREGUARD ./e2e/vm TestBenchKernelWireGuard
 part firewall SLIPWAY_BENCH_FIREWALL ./agent/firewall
 part leader SLIPWAY_BENCH_LEADER ./e2e/chaos TestBenchLeaderLoss
 part writes SLIPWAY_BENCH_WRITES ./e2e/chaos TestBenchWrites

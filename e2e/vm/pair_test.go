@@ -59,7 +59,7 @@ func TestPair(t *testing.T) {
 	need.Long(t)
 	need.Containers(t)
 	need.Program(t, "qemu-system-x86_64", "qemu-img", "mmdebstrap", "mkfs.ext4", "ssh", "ss")
-	p := newPair(t)
+	p := newPair(t, "bookworm")
 	before := map[string]string{"one": p.one.run(t, state), "two": p.two.run(t, state)}
 	plan := p.one.operate(t, p.deb, "rack", "install", "root@one", "root@two", "--domain", "apps.test", "--dir", "/mnt/slipway",
 		"--private-network", "10.0.2.20/30", "--api", fmt.Sprint("127.0.0.1:", p.one.api), "--accept", "sync")
@@ -79,10 +79,10 @@ func TestPair(t *testing.T) {
 	}
 }
 
-func newPair(t *testing.T) pair {
+func newPair(t *testing.T, suite string) pair {
 	disks, home := filepath.Join(need.Repository(t), ".vm"), t.TempDir()
-	p := pair{newMachine(t, disks, "bookworm", "one", "10.0.2.21", home),
-		newMachine(t, disks, "bookworm", "two", "10.0.2.22", home), pack(t, "v0.0.1")}
+	p := pair{newMachine(t, disks, suite, "one", "10.0.2.21", home),
+		newMachine(t, disks, suite, "two", "10.0.2.22", home), pack(t, "v0.0.1")}
 	connect(t, &p.one, &p.two)
 	boot(t, p.one, p.two)
 	for i, m := range []machine{p.one, p.two} {
