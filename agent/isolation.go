@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"slipway/agent/firewall"
+	"slipway/agent/network"
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/internal/isolation"
@@ -82,7 +83,7 @@ func (n *Node) startFirewall(ctx context.Context) error {
 			n.network.Claim(id, addressOwner(&r.Assignment), addr)
 		}
 		if port, err := n.network.Port(id); err == nil { // or else it has no network
-			processes[id] = firewall.Process{Port: port, Key: keyOf(&r.Assignment), NoMail: r.Assignment.NoMail}
+			processes[id] = firewallProcess(&r.Assignment, port)
 			n.locals.adopt(&r.Assignment, port.Addr)
 		}
 	}
@@ -94,6 +95,11 @@ func (n *Node) startFirewall(ctx context.Context) error {
 
 func keyOf(a *api.Assignment) api.ServiceKey { return api.ServiceKey{App: a.App, Service: a.Service} }
 
+func firewallProcess(a *api.Assignment, port network.Port) firewall.Process {
+	helper := a.Kind == api.KindRun && a.Service.Resource().Service() == a.Service
+	return firewall.Process{Port: port, Key: keyOf(a), NoMail: a.NoMail, Helper: helper}
+}
+
 // guard returns when the rules hold for a process that has got its network, or why its team may not start it.
 func (n *Node) guard(ctx context.Context, a *api.Assignment) error {
 	if err := n.agent.checkOverrun(ctx, a); err != nil {
@@ -101,9 +107,9 @@ func (n *Node) guard(ctx context.Context, a *api.Assignment) error {
 	}
 	port, err := n.network.Port(a.Process)
 	if err == nil {
-		err = n.firewall.Add(ctx, a.Process, firewall.Process{Port: port, Key: keyOf(a), NoMail: a.NoMail})
+		err = n.firewall.Add(ctx, a.Process, firewallProcess(a, port))
 	}
-	if err == nil && (a.Spec.InitContainer != nil || n.firewall.Guards()) {
+	if err == nil && (a.Spec.InitContainer != nil || n.firewall.MustAnnounce()) {
 		n.agent.announce(a.Process, port.Addr.String())
 	}
 	return err

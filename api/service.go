@@ -95,6 +95,10 @@ type ServiceSpec struct {
 	// Closed means that no other apps may call it than those in Allow, which is sorted.
 	Closed bool      `json:"closed,omitzero" since:"12"`
 	Allow  []AppName `json:"allow,omitzero" since:"12"`
+	// Networks, which are sorted, limit which services of its app it connects with: those that share one, or have none.
+	// Isolated means that it connects neither with other apps nor with the internet.
+	Networks []string `json:"networks,omitzero" since:"16"`
+	Isolated bool     `json:"isolated,omitzero" since:"16"`
 	// Links are the services whose URL it gets as a variable.
 	Links []ServiceLink `json:"links,omitzero" since:"12"`
 

@@ -46,10 +46,6 @@ func (l *loader) login(r *Resource, b *engines.Engine, generated string) {
 	s.Env, s.Command = server.Env, server.Command
 	s.Spec.OwnLogin = true
 	r.URL = b.URLFor(string(s.Spec.Name), login.Login)
-	if login.Open() && !slices.ContainsFunc(at.Gaps, isRequired) {
-		l.Warn(at, "resource %s has no password: every process that reaches it can read and change its data",
-			tree.Short(string(r.Name)))
-	}
 }
 
 func isRequired(g tree.Gap) bool { return g.Required }

@@ -20,7 +20,7 @@ func TestServersAsTheManifestDescribesThem(t *testing.T) {
 			"POSTGRES_DB:postgres POSTGRES_PASSWORD:c4n4ry/@ x POSTGRES_USER:Wiki]",
 		},
 		`type: postgres, login: {password: ""}, environment: [TZ, LANG=C]`: {
-			"postgres://app@resource-db", "POSTGRES_HOST_AUTH_METHOD:trust", "LANG:C", "TZ:UTC", "has no password",
+			"postgres://app@resource-db", "POSTGRES_HOST_AUTH_METHOD:trust", "LANG:C", "TZ:UTC",
 		},
 		`type: mariadb, login: {user: wp, password: a, rootPassword: b, database: wp}`: {
 			"mysql://wp:a@resource-db:3306/wp", "MARIADB_DATABASE:wp MARIADB_PASSWORD:a MARIADB_ROOT_PASSWORD:b MARIADB_USER:wp]",

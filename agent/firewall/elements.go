@@ -22,6 +22,7 @@ type element struct {
 	number uint32
 	link   string
 	mac    string // six bytes
+	port   isolation.Port
 }
 
 // String returns the element as nft reads it.
@@ -35,6 +36,12 @@ func (e element) String() string {
 		return fmt.Sprintf("%s : %d", e.addr, e.number)
 	case setMay:
 		return fmt.Sprintf("%d . %s", e.number, e.addr)
+	case setDeclared:
+		return fmt.Sprintf("%d . %s . %d . %d", e.number, e.addr, protocolOf(e.port), e.port.Number)
+	case mapSenders:
+		return fmt.Sprintf("%q : %d", e.link, e.number)
+	case setHears:
+		return fmt.Sprintf("%d . %q", e.number, e.link)
 	case setStamp:
 		return fmt.Sprint(e.number)
 	}
@@ -54,10 +61,24 @@ func (e element) binary() nftables.SetElement {
 		return nftables.SetElement{Key: e.addr.AsSlice(), Val: number}
 	case setMay:
 		return nftables.SetElement{Key: append(number, e.addr.AsSlice()...)}
+	case setDeclared:
+		port := binary.BigEndian.AppendUint16([]byte{protocolOf(e.port), 0, 0, 0}, e.port.Number)
+		return nftables.SetElement{Key: slices.Concat(number, e.addr.AsSlice(), port, []byte{0, 0})}
+	case mapSenders:
+		return nftables.SetElement{Key: link, Val: number}
+	case setHears:
+		return nftables.SetElement{Key: append(number, link...)}
 	case setStamp:
 		return nftables.SetElement{Key: number}
 	}
 	return nftables.SetElement{Key: e.addr.AsSlice()}
+}
+
+func protocolOf(p isolation.Port) byte {
+	if p.UDP {
+		return unix.IPPROTO_UDP
+	}
+	return unix.IPPROTO_TCP
 }
 
 // numbers gives each app a number for the kernel, which stays while the agent runs. None has 0.
@@ -73,37 +94,51 @@ func (n numbers) of(app api.AppName) uint32 {
 // ofTeam returns the number of a team. No app has a name with a slash.
 func (n numbers) ofTeam(team api.TeamName) uint32 { return n.of(api.AppName("team/" + team)) }
 
+// ofCaller returns the number by which the sets know a service as a caller. That is the number of its app, unless it is
+// separate: then it shares one with those of its app that have the same networks.
+func (n numbers) ofCaller(p *isolation.Policy, k api.ServiceKey) uint32 {
+	if s := p.Service(k); s.Separate() {
+		return n.of(api.AppName(fmt.Sprintf("%s %t %q", k.App, s.Isolated, s.Networks)))
+	}
+	return n.of(k.App)
+}
+
 // rule is what the sets say about each process of a service.
 type rule struct {
-	app, team        uint32 // team is 0 for none
+	app, team        uint32 // as a caller; team is 0 for none
 	closed, confined bool
-	offline          bool
-	callers          []uint32
+	callers          []uint32 // they may connect to all ports
+	// ports are open to the team with the number owner.
+	ports []isolation.Port
+	owner uint32
 }
 
 func ruleOf(p *isolation.Policy, k api.ServiceKey, n numbers) rule {
-	r := rule{app: n.of(k.App), closed: p.ClosedBy(k) != isolation.None, confined: p.Apps[k.App].Confined}
-	r.offline = p.Apps[k.App].Offline
-	if r.closed || r.confined {
-		for _, app := range p.Callers(k) {
-			r.callers = append(r.callers, n.of(app))
+	app := p.Apps[k.App]
+	r := rule{app: n.ofCaller(p, k), closed: p.ClosedToNodes(k), confined: app.Confined || p.Service(k).Isolated}
+	if p.ByDefault || r.closed || r.confined {
+		for _, from := range p.Callers(k) {
+			r.callers = append(r.callers, n.ofCaller(p, from))
 		}
 	}
-	if team := p.Apps[k.App].Team; team != "" {
-		if p.ClosedBy(k) == isolation.ByTeam {
-			r.callers = append(r.callers, n.ofTeam(team))
+	if app.Team != "" {
+		r.owner = n.ofTeam(app.Team)
+		if r.team = r.owner; r.confined {
+			r.team = n.ofTeam("") // a number that may call nothing
 		}
-		if r.confined {
-			team = "" // a number that may call nothing
-		}
-		r.team = n.ofTeam(team)
 	}
+	ports, all := p.TeamPorts(k)
+	if all {
+		r.callers = append(r.callers, r.owner)
+	}
+	slices.Sort(r.callers)
+	r.callers, r.ports = slices.Compact(r.callers), ports
 	return r
 }
 
 func (r rule) equal(o rule) bool {
 	return r.app == o.app && r.closed == o.closed && r.confined == o.confined && r.team == o.team &&
-		r.offline == o.offline && slices.Equal(r.callers, o.callers)
+		r.owner == o.owner && slices.Equal(r.callers, o.callers) && slices.Equal(r.ports, o.ports)
 }
 
 // elements returns those of a process with the rule.
@@ -118,11 +153,11 @@ func (r rule) elements(a netip.Addr) (all []element) {
 	if r.confined {
 		all = append(all, element{set: setConfined, addr: a})
 	}
-	if r.offline {
-		all = append(all, element{set: setOffline, addr: a})
-	}
 	for _, app := range r.callers {
 		all = append(all, element{set: setMay, addr: a, number: app})
+	}
+	for _, port := range r.ports {
+		all = append(all, element{set: setDeclared, addr: a, number: r.owner, port: port})
 	}
 	return all
 }
@@ -155,19 +190,33 @@ func contentsOf(
 		c.services[key] = service{ruleOf(&t.Policy, key, n), addrs}
 	}
 	for _, p := range locals {
-		c.others[element{set: setPorts, link: p.Link}] = true
-		c.others[element{set: setSources, link: p.Link, mac: string(p.MAC), addr: p.Addr}] = true
-		if p.NoMail {
-			c.others[element{set: setMailless, addr: p.Addr}] = true
+		c.addLocal(&t.Policy, p)
+	}
+	for set, addrs := range map[string][]netip.Addr{setNodes: t.Nodes, setAway: t.Away, setChecking: t.Checking} {
+		for _, a := range addrs {
+			c.others[element{set: set, addr: a}] = true
 		}
 	}
-	for _, a := range t.Nodes {
-		c.others[element{set: setNodes, addr: a}] = true
-	}
-	for _, a := range t.Away {
-		c.others[element{set: setAway, addr: a}] = true
-	}
 	return c
+}
+
+// addLocal adds the elements of a process that only its own node needs.
+func (c contents) addLocal(policy *isolation.Policy, p Process) {
+	c.others[element{set: setPorts, link: p.Link}] = true
+	c.others[element{set: setSources, link: p.Link, mac: string(p.MAC), addr: p.Addr}] = true
+	if p.NoMail {
+		c.others[element{set: setMailless, addr: p.Addr}] = true
+	}
+	if policy.Apps[p.Key.App].Offline || policy.Service(p.Key).Isolated && !p.Helper {
+		c.others[element{set: setOffline, addr: p.Addr}] = true
+	}
+	if s, guarded := c.services[p.Key]; guarded {
+		c.others[element{set: mapSenders, link: p.Link, number: s.rule.app}] = true
+		c.others[element{set: setHears, link: p.Link, number: s.rule.app}] = true
+		for _, caller := range s.rule.callers {
+			c.others[element{set: setHears, link: p.Link, number: caller}] = true
+		}
+	}
 }
 
 // changesTo returns the elements that only c has, and those that only want has.

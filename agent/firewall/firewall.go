@@ -11,8 +11,10 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"slipway/agent/network"
@@ -29,6 +31,8 @@ const (
 	countEvery = 10 * time.Second
 	// releaseMax is how long a process waits until the rack knows that the last one with its address has ended.
 	releaseMax = 30 * time.Second
+	// fileMax is how long a new policy waits for the disk.
+	fileMax = 100 * time.Millisecond
 )
 
 // Config configures a Firewall.
@@ -52,6 +56,9 @@ type Process struct {
 	Key api.ServiceKey
 	// NoMail closes the mail ports outside the rack for the process.
 	NoMail bool
+	// Helper means that the rack runs it beside a database, such as to copy that to AWS. It reaches the internet even if
+	// the database is isolated.
+	Helper bool
 }
 
 // Firewall is that of one node.
@@ -72,8 +79,10 @@ type Firewall struct {
 	contents contents
 	saved    []byte // only the writes in disk use it
 	disk     writebehind.Queue
-	unsaved  error // why the file, and so the router, does not have table; nil if it has
-	ledger   ledger
+	unsaved  atomic.Bool // the last write has failed, so the router does not have table
+	// listed has the service for which each address of the subnet was last queued for the file.
+	listed map[netip.Addr]api.ServiceKey
+	ledger ledger
 }
 
 // Open returns a firewall with the table that the last one had. It changes no rules before Start.
@@ -86,6 +95,8 @@ func Open(ctx context.Context, cfg Config) (*Firewall, error) {
 		told.Policy.Closed = true
 	}
 	f.told, f.told.Network, f.told.SubnetBits = told, cfg.Network, cfg.Subnet.Bits()
+	f.listed = told.Owners()
+	maps.DeleteFunc(f.listed, func(a netip.Addr, _ api.ServiceKey) bool { return !cfg.Subnet.Contains(a) })
 	f.saved, _ = os.ReadFile(TableFile(cfg.Dir)) // without one, the first table is written
 	f.unable = f.kernel.prepare(ctx, &f.told)
 	if f.unable != nil && ctx.Err() == nil {
@@ -105,6 +116,7 @@ func (f *Firewall) Start(ctx context.Context, processes map[api.ProcessID]Proces
 	maps.Copy(f.locals, processes)
 	t := f.merged()
 	f.ledger.own(t.Owners(), f.locals) // for what was counted while no agent ran
+	defer f.awaitFile(ctx)
 	return f.enforce(ctx)
 }
 
@@ -126,9 +138,14 @@ func (f *Firewall) Set(ctx context.Context, p isolation.Policy, addresses map[st
 			t.Nodes = addrs
 		case name == isolation.AwayName:
 			t.Away = addrs
+		case name == isolation.CheckingName:
+			t.Checking = addrs
 		case key.UnmarshalText([]byte(name)) == nil:
 			t.Processes[key] = addrs
 		}
+	}
+	if !reflect.DeepEqual(p, f.told.Policy) {
+		defer f.awaitFile(ctx)
 	}
 	f.told = t
 	close(f.changed)
@@ -136,11 +153,11 @@ func (f *Firewall) Set(ctx context.Context, p isolation.Policy, addresses map[st
 	return f.enforce(ctx)
 }
 
-// Guards reports whether anything is closed, so that other nodes must know a process before it can call theirs.
-func (f *Firewall) Guards() bool {
+// MustAnnounce reports whether other nodes must know a process of this one before it can call theirs.
+func (f *Firewall) MustAnnounce() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.told.Policy.Guards()
+	return f.told.Policy.Guards() && !slices.Contains(f.told.Checking, f.cfg.Subnet.Addr())
 }
 
 // App returns what the policy says about an app.
@@ -173,7 +190,8 @@ func (f *Firewall) Add(ctx context.Context, id api.ProcessID, p Process) error {
 	}
 }
 
-// add adds a process, or returns what to wait for.
+// add adds a process, or returns what to wait for. A router waits for an address that it does not know, so the process
+// must wait for the file only if that may list its address for another service, or cannot be written.
 func (f *Firewall) add(ctx context.Context, id api.ProcessID, p Process) (changed <-chan struct{}, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -184,10 +202,14 @@ func (f *Firewall) add(ctx context.Context, id api.ProcessID, p Process) (change
 	}
 	maps.DeleteFunc(f.locals, func(_ api.ProcessID, old Process) bool { return old.Addr == p.Addr })
 	f.locals[id] = p
+	was, reused := f.listed[p.Addr]
 	if err := f.enforce(ctx); err != nil || !f.table.Policy.Guards() {
 		return nil, err
 	}
-	return nil, f.unsaved
+	if reused && was != p.Key || f.unsaved.Load() {
+		return nil, writebehind.ErrPending
+	}
+	return nil, nil
 }
 
 // Remove forgets a process that has no network any more.
@@ -221,6 +243,9 @@ func (f *Firewall) merged() isolation.Table {
 	t := f.told
 	if !t.Policy.Guards() {
 		return isolation.Table{Network: t.Network, SubnetBits: t.SubnetBits}
+	}
+	if !t.Policy.Restricts() {
+		t.Away = nil // its router and host ports may still work, and nothing is closed there that an old table opens
 	}
 	t.Processes = make(map[api.ServiceKey][]netip.Addr, len(f.told.Processes))
 	for key, addrs := range f.told.Processes {
@@ -258,25 +283,36 @@ func (f *Firewall) enforce(ctx context.Context) error {
 	return nil
 }
 
-// save writes the table to its file. A failure keeps new processes from starting while anything is closed, but the
+// save queues the table for its file. A failure keeps new processes from starting while anything is closed, but the
 // agent goes on: on a full disk it must still stop processes, and on one that hangs it must still take route tables.
 func (f *Firewall) save() {
-	doc, err := json.Marshal(f.table)
-	f.unsaved = f.disk.Do("table", func() error {
-		if err != nil || slices.Equal(doc, f.saved) {
-			return err
+	for _, p := range f.locals {
+		f.listed[p.Addr] = p.Key
+	}
+	table, file := f.table, TableFile(f.cfg.Dir)
+	f.disk.Go("table", func() error {
+		doc, err := json.Marshal(table)
+		if err == nil && !slices.Equal(doc, f.saved) {
+			if err = durable.WriteFile(file, doc); err == nil {
+				f.saved = doc
+			}
 		}
-		if err := durable.WriteFile(TableFile(f.cfg.Dir), doc); err != nil {
-			return err
-		}
-		f.saved = doc
-		return nil
+		f.unsaved.Store(err != nil)
+		return err
 	})
+}
+
+// awaitFile gives the disk a moment, so that the router has a new policy before the routes that come with it.
+func (f *Firewall) awaitFile(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, fileMax)
+	defer cancel()
+	_ = f.disk.Flush(ctx) // repair tries again
 }
 
 // write changes the elements that differ. It replaces the tables only if that is not possible.
 func (f *Firewall) write(ctx context.Context, t *isolation.Table, want contents) error {
-	if f.kernel.conn != nil && t.Policy.Guards() == f.table.Policy.Guards() {
+	if f.kernel.conn != nil && t.Policy.Guards() == f.table.Policy.Guards() &&
+		t.Policy.ByDefault == f.table.Policy.ByDefault {
 		remove, add := f.contents.changesTo(want)
 		if n := len(remove) + len(add); n == 0 || n <= changeMax && f.kernel.change(remove, add) == nil {
 			f.contents = want
@@ -323,7 +359,7 @@ func (f *Firewall) Run(ctx context.Context) {
 func (f *Firewall) repair(ctx context.Context) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.unsaved != nil {
+	if f.unsaved.Load() {
 		f.save()
 	}
 	if f.kernel.intact() {
@@ -359,9 +395,6 @@ func (f *Firewall) Report(ctx context.Context) (isolation.Report, error) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.unsaved != nil && !errors.Is(f.unsaved, writebehind.ErrPending) {
-		return isolation.Report{}, f.unsaved
-	}
 	if err := f.collect(ctx); err != nil && f.table.Policy.Guards() && !errors.Is(err, context.DeadlineExceeded) {
 		return isolation.Report{}, fmt.Errorf("its router does not confirm the rules: %w", err)
 	}

@@ -36,7 +36,7 @@ func tableOf(bridge string) string { return "slipway_" + strings.TrimPrefix(brid
 
 func (k *kernel) set(name string) *nftables.Set {
 	table := &nftables.Table{Name: tableOf(k.bridge), Family: nftables.TableFamilyIPv4}
-	if name == setPorts || name == setSources {
+	if name == setPorts || name == setSources || name == mapSenders || name == setHears {
 		table.Family = nftables.TableFamilyBridge
 	}
 	return &nftables.Set{Table: table, Name: name}
@@ -72,7 +72,8 @@ func (k *kernel) prepare(ctx context.Context, t *isolation.Table) error {
 	if _, err := ask.Execute(unix.NETLINK_ROUTE, 0); err != nil {
 		return fmt.Errorf("filter packets on bridge %s: %w", k.bridge, err)
 	}
-	return nft(ctx, script(tableOf(k.bridge), k.bridge, t), "--check")
+	fullest := isolation.Table{Policy: isolation.Policy{ByDefault: true}, Network: t.Network, SubnetBits: t.SubnetBits}
+	return nft(ctx, script(tableOf(k.bridge), k.bridge, &fullest), "--check")
 }
 
 // replace writes both tables anew. What the kernel has counted is lost.

@@ -25,10 +25,10 @@ func TestTheDrainOfAManifestDoesNotCallAClosedService(t *testing.T) {
 		d.confine(tcp, app)
 		d.confine(udp, app)
 		for _, s := range []sender{tcp.sender, udp.sender} {
-			if err := s.check(&endpoint.Endpoint{Guarded: true}, "10.88.1.2:514"); (err == nil) != allowed {
+			if err := s.check(&endpoint.Endpoint{Guarded: true}, "tcp", "10.88.1.2:514"); (err == nil) != allowed {
 				t.Errorf("%s: %v", app, err)
 			}
-			if err := s.check(&endpoint.Endpoint{}, "10.88.1.2:514"); err != nil {
+			if err := s.check(&endpoint.Endpoint{}, "tcp", "10.88.1.2:514"); err != nil {
 				t.Errorf("the drain of an admin: %v", err)
 			}
 		}

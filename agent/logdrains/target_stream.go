@@ -84,7 +84,7 @@ type sender struct {
 // check keeps the drain of a manifest away from the node's own services, and from the processes that its app may not
 // call. It may reach the rest of the rack, where an app can run a syslog server. check gets the address after the name
 // was looked up.
-func (s sender) check(e *endpoint.Endpoint, address string) error {
+func (s sender) check(e *endpoint.Endpoint, network, address string) error {
 	if !e.Guarded {
 		return nil
 	}
@@ -100,7 +100,7 @@ func (s sender) check(e *endpoint.Endpoint, address string) error {
 		return fmt.Errorf("the manifest of an app may not send logs to %s; an admin can: slipway rack drains add",
 			at.Addr().Unmap())
 	}
-	return s.gate.CheckAddress(s.app, at.Addr())
+	return s.gate.CheckAddress(s.app, at.Addr(), isolation.Port{Number: at.Port(), UDP: network == "udp"})
 }
 
 // broken ends a connection that does not work any more.
@@ -134,7 +134,7 @@ func (s *stream) connect(ctx context.Context) (*connection, error) {
 	ctx, cancel := context.WithTimeout(ctx, connectMax)
 	defer cancel()
 	d := &net.Dialer{Control: func(_, address string, raw syscall.RawConn) error {
-		if err := s.check(&s.endpoint, address); err != nil {
+		if err := s.check(&s.endpoint, "tcp", address); err != nil {
 			return err
 		}
 		return raw.Control(func(fd uintptr) {
@@ -191,7 +191,7 @@ func (p *packets) Send(ctx context.Context, lines []logLine) outcome {
 		var err error
 		p.gone = make(chan struct{})
 		d := &net.Dialer{Timeout: connectMax, Control: func(_, address string, _ syscall.RawConn) error {
-			return p.check(&p.endpoint, address)
+			return p.check(&p.endpoint, "udp", address)
 		}}
 		if p.conn, err = d.DialContext(ctx, "udp", p.endpoint.Address); err != nil {
 			p.conn = nil

@@ -376,10 +376,10 @@ func TestAppsCannotWriteToTheNode(t *testing.T) {
 		"192.0.2.7:514": true, "10.0.0.7:514": true, "[2001:db8::1]:514": true, "127.0.0.1:514": false, "[::1]:514": false,
 		"[::ffff:127.0.0.1]:514": false, "0.0.0.0:514": false, "[fe80::1%eth0]:514": false, "logs:514": false,
 	} {
-		if err := (sender{}).check(&endpoint.Endpoint{Guarded: true}, address); (err == nil) != allowed {
+		if err := (sender{}).check(&endpoint.Endpoint{Guarded: true}, "tcp", address); (err == nil) != allowed {
 			t.Errorf("%s: %v", address, err)
 		}
-		if err := (sender{}).check(&endpoint.Endpoint{}, address); err != nil {
+		if err := (sender{}).check(&endpoint.Endpoint{}, "tcp", address); err != nil {
 			t.Errorf("an admin may not use %s: %v", address, err)
 		}
 	}

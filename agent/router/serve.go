@@ -135,7 +135,13 @@ func (f *proxyRequest) refuseWithoutTarget() {
 // mayCall reports whether the client may use a route, if it is a process of the rack.
 func (f *proxyRequest) mayCall(rt *routes.Route) bool {
 	client, _ := netip.ParseAddr(f.client.Addr) // what is no address is no process
-	return f.router.gate.Admits(f.r.Context(), client, rt.Key, rt.Public())
+	ctx, gate, whitelist := f.r.Context(), f.router.gate, rt.Whitelist()
+	if len(whitelist) > 0 {
+		if peer := clients.Peer(f.r); peer != client && !gate.AdmitsProxy(ctx, peer, rt.Key, whitelist) {
+			return false
+		}
+	}
+	return gate.Admits(ctx, client, rt.Key, whitelist)
 }
 
 // admit refuses the request if it breaks a limit of its service, or lacks a login.

@@ -87,10 +87,10 @@ func appsReach(to netip.Addr, nodes []string) bool {
 // send sends a request to the forward auth of a route.
 func (v *verifiers) send(question *http.Request, rt *routes.Route) (answer *http.Response, err error) {
 	if rt.Verifier == nil {
-		return v.outside.RoundTrip(question)
+		return v.sendByURL(question, rt.Key.App)
 	}
 	ctx, key := question.Context(), rt.Verifier.Key
-	if err := v.gate.CheckService(rt.Key.App, key); err != nil && key != api.ConsoleKey { // no manifest can name that
+	if err := v.checkService(rt); err != nil {
 		return nil, err
 	}
 	if own := v.table().Service(key); own != nil { // it may sleep, or scale by its requests
@@ -128,6 +128,38 @@ func (v *verifiers) send(question *http.Request, rt *routes.Route) (answer *http
 		tried = append(tried, to.URL.Host)
 	}
 	return nil, err
+}
+
+// checkService returns an error if the app of a route may not connect to the service that its forward auth names.
+func (v *verifiers) checkService(rt *routes.Route) error {
+	if rt.Verifier.Key == api.ConsoleKey { // no manifest can name that
+		return nil
+	}
+	var port isolation.Port
+	for _, addr := range rt.Verifier.Addrs { // they differ while a deployment changes the port
+		at, _ := netip.ParseAddrPort(addr) // the servers have written it
+		if at.Port() == port.Number {
+			continue
+		}
+		port.Number = at.Port()
+		if err := v.gate.CheckService(rt.Key.App, rt.Verifier.Key, port); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sendByURL sends a request to a forward auth that names no service. If that has the address of a process, each request
+// is checked, because all apps share the connections.
+func (v *verifiers) sendByURL(question *http.Request, app api.AppName) (*http.Response, error) {
+	at, err := netip.ParseAddrPort(question.URL.Host)
+	if err != nil || question.URL.Scheme != "http" || !v.gate.Protects(at.Addr()) {
+		return v.outside.RoundTrip(question)
+	}
+	if err := v.gate.CheckAddress(app, at.Addr(), isolation.Port{Number: at.Port()}); err != nil {
+		return nil, err
+	}
+	return v.inside.RoundTrip(question)
 }
 
 // bestAddrs returns the untried addresses with the best standing, and never one that is gone.

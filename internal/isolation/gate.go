@@ -43,6 +43,8 @@ type gateTable struct {
 	err    error       // why it could not be read
 	owners map[netip.Addr]api.ServiceKey
 	nodes  map[netip.Addr]bool
+	// confines means that even a public URL must know which process calls it.
+	confines bool
 }
 
 // Pair is a caller, and the service that it calls.
@@ -88,7 +90,7 @@ func (g *Gate) table() *gateTable {
 		}
 		t.info = nil // so that it is tried again
 	}
-	t.owners = t.Owners()
+	t.owners, t.confines = t.Owners(), t.Policy.confines()
 	for _, a := range t.Nodes {
 		t.nodes[a] = true
 	}
@@ -110,18 +112,18 @@ func (g *Gate) recent() *gateTable {
 	return g.table()
 }
 
-// Admits reports whether a client may send a request to a service, and counts those of processes. A public service is
-// one that every client from outside may call.
-func (g *Gate) Admits(ctx context.Context, client netip.Addr, to api.ServiceKey, public bool) bool {
+// Admits reports whether a client may send a request to a service, and counts those of processes. whitelist is that of
+// the route, which the client has passed.
+func (g *Gate) Admits(ctx context.Context, client netip.Addr, to api.ServiceKey, whitelist []netip.Prefix) bool {
 	if g == nil {
 		return true
 	}
 	client = client.Unmap()
 	if !g.recent().ForProcesses(client) {
-		return public && g.now.Load().err == nil || g.AdmitsOutsider(client, to)
+		return len(whitelist) == 0 && g.now.Load().err == nil || g.AdmitsOutsider(client, to, whitelist)
 	}
-	t := g.table()
-	if !t.Policy.Guards() {
+	t, whitelisted := g.table(), limits(whitelist, to)
+	if !t.Policy.Guards() || !t.confines && t.Policy.restriction(to) == None && !whitelisted {
 		g.count(Pair{client, to}, true)
 		return true
 	}
@@ -131,24 +133,51 @@ func (g *Gate) Admits(ctx context.Context, client netip.Addr, to api.ServiceKey,
 		t = g.table()
 		from, known = t.owners[client]
 	}
-	ok := !t.Policy.Guards() || known && t.Policy.Refuses(from.App, to) == None
+	ok := !t.Policy.Guards() || known && t.Policy.RefusesRequest(from, to, whitelisted) == None
 	if from.App != to.App {
 		g.count(Pair{client, to}, ok)
 	}
 	return ok
 }
 
-// AdmitsOutsider reports whether a client that is no process may connect to a service. Another node may not if the
-// service is closed: builds have its address, and so have processes that leave the rack and come back.
-func (g *Gate) AdmitsOutsider(client netip.Addr, to api.ServiceKey) bool {
+// limits reports whether a whitelist leaves out some processes. The console has no manifest that could name an app, so
+// its whitelist decides alone.
+func limits(whitelist []netip.Prefix, of api.ServiceKey) bool {
+	all := func(p netip.Prefix) bool { return p.Bits() == 0 && p.Addr().Is4() }
+	return len(whitelist) > 0 && !slices.ContainsFunc(whitelist, all) && of != api.ConsoleKey
+}
+
+// AdmitsProxy reports whether a trusted proxy may name the client of a request. A range of trusted proxies may cover
+// all processes, so one of them must not get past a whitelist by naming an address on it.
+func (g *Gate) AdmitsProxy(ctx context.Context, proxy netip.Addr, to api.ServiceKey, whitelist []netip.Prefix) bool {
+	if g == nil || !limits(whitelist, to) || !g.recent().ForProcesses(proxy.Unmap()) {
+		return true
+	}
+	if !g.recent().Policy.ByDefault {
+		g.count(Pair{proxy.Unmap(), to}, true) // so that an upgrade keeps it open
+		return true
+	}
+	return g.Admits(ctx, proxy, to, whitelist)
+}
+
+// AdmitsOutsider reports whether a client that is no process may connect to a service, if it has passed the whitelist.
+// Builds have the address of their node, and so have processes that leave the rack and come back. So another node may
+// not connect if the service is closed, or if the whitelist only covers it with a range.
+func (g *Gate) AdmitsOutsider(client netip.Addr, to api.ServiceKey, whitelist []netip.Prefix) bool {
 	if g == nil {
 		return true
 	}
-	t := g.recent()
-	if t.err != nil {
-		return !client.Unmap().IsPrivate() // it may be anybody of the rack
+	t, client := g.recent(), client.Unmap()
+	switch {
+	case t.err != nil:
+		return !client.IsPrivate() // it may be anybody of the rack
+	case !t.nodes[client]:
+		return true
+	case t.Policy.restriction(to) != None:
+		return false
 	}
-	return !t.nodes[client.Unmap()] || t.Policy.ClosedBy(to) == None
+	return !t.Policy.ByDefault || !limits(whitelist, to) ||
+		slices.Contains(whitelist, netip.PrefixFrom(client, client.BitLen()))
 }
 
 // Guards reports whether the gate may refuse anybody.
@@ -165,29 +194,29 @@ func (g *Gate) Protects(a netip.Addr) bool {
 	return g.Guards() && g.recent().Network.Contains(a.Unmap())
 }
 
-// CheckService returns an error if the node may not call a service for an app.
-func (g *Gate) CheckService(from api.AppName, to api.ServiceKey) error {
+// CheckService returns an error if the node may not send a request to a port of a service for an app.
+func (g *Gate) CheckService(from api.AppName, to api.ServiceKey, port Port) error {
 	if g == nil {
 		return nil
 	}
 	t := g.table()
-	if t.err == nil && t.Policy.Refuses(from, to) != None {
-		return fmt.Errorf("app %s may not call %s; see: slipway apps network -a %s", from, to, from)
+	if t.err == nil && t.Policy.RefusesConnection(api.ServiceKey{App: from}, to, port) != None {
+		return fmt.Errorf("app %s may not call %s; list %[1]s under allow of that service", from, to)
 	}
 	return t.err
 }
 
 // CheckAddress returns an error if the node may not connect to an address for an app.
-func (g *Gate) CheckAddress(from api.AppName, to netip.Addr) error {
+func (g *Gate) CheckAddress(from api.AppName, addr netip.Addr, port Port) error {
 	if g == nil {
 		return nil
 	}
-	t, to := g.table(), to.Unmap()
+	t, to := g.table(), addr.Unmap()
 	if t.err != nil || !t.Policy.Guards() {
 		return t.err
 	}
 	key, known := t.owners[to]
-	if t.ForProcesses(to) && (!known || t.Policy.Refuses(from, key) != None) ||
+	if t.Network.Contains(to) && (!known || t.Policy.RefusesConnection(api.ServiceKey{App: from}, key, port) != None) ||
 		t.nodes[to] && t.Policy.Apps[from].Confined {
 		return fmt.Errorf("app %s may not call %s; see: slipway apps network -a %s", from, to, from)
 	}

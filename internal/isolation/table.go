@@ -13,6 +13,8 @@ import (
 const (
 	NodesName = "nodes" // all nodes
 	AwayName  = "away"  // those that are down, and so may have an old table
+	// CheckingName has the first address of the subnet of each node that is up and enforces the policy.
+	CheckingName = "checking"
 )
 
 // StreamKind is the kind of stream that asks a node for its Report.
@@ -34,6 +36,8 @@ type Table struct {
 	// Nodes are the addresses of the other nodes, and Away those of them that are down.
 	Nodes []netip.Addr `json:"nodes,omitempty"`
 	Away  []netip.Addr `json:"away,omitempty"`
+	// Checking are the subnets of the nodes that check the calls of their own processes, each by its first address.
+	Checking []netip.Addr `json:"checking,omitempty"`
 }
 
 // ReadTable reads the file in which a node keeps its table.
@@ -72,8 +76,15 @@ func (t *Table) Owners() map[netip.Addr]api.ServiceKey {
 
 // ProcessMask has the bits of which one at least is set in the address of a process. The first two addresses of a
 // subnet belong to its node.
-func (t *Table) ProcessMask() netip.Addr {
-	m := (uint32(1)<<(32-t.SubnetBits) - 1) &^ 1
+func (t *Table) ProcessMask() netip.Addr { return maskOf(t.hostBits() &^ 1) }
+
+// HostMask has the bits that differ within the subnet of a node, and SubnetMask has the others.
+func (t *Table) HostMask() netip.Addr   { return maskOf(t.hostBits()) }
+func (t *Table) SubnetMask() netip.Addr { return maskOf(^t.hostBits()) }
+
+func (t *Table) hostBits() uint32 { return uint32(1)<<(32-t.SubnetBits) - 1 }
+
+func maskOf(m uint32) netip.Addr {
 	return netip.AddrFrom4([4]byte{byte(m >> 24), byte(m >> 16), byte(m >> 8), byte(m)})
 }
 

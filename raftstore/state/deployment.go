@@ -3,7 +3,6 @@ package state
 import (
 	"cmp"
 	"iter"
-	"slices"
 
 	"slipway/api"
 	"slipway/raftstore/state/table"
@@ -167,9 +166,6 @@ func (c *change) checkDeployment(a *api.App, r *api.Release, cmd CreateDeploymen
 		return err
 	}
 	if err := c.checkIsolation(hasClosed(r)); err != nil {
-		if slices.ContainsFunc(r.Services, func(s api.ServiceSpec) bool { return s.Docker != "" }) {
-			err.Message += "; or leave a Compose app open to other apps with x-slipway: {open: true}"
-		}
 		return err
 	}
 	return c.CheckRollback(r, cmd.Repeats)

@@ -130,6 +130,7 @@ func core(s api.ServiceSpec) api.ServiceSpec {
 	s.Build, s.Image, s.Environment = nil, "", nil // image and values are compared separately
 	s.Domains, s.Sticky, s.Timeout, s.Redirect, s.Whitelist = nil, false, 0, false, nil
 	s.Paths, s.Closed, s.Allow, s.Denylist = nil, false, nil, nil
+	s.Networks, s.Isolated = nil, false
 	s.Hooks, s.Backups, s.Platforms, s.Certificate, s.CertificateLife, s.Balancers = nil, 0, "", "", 0, nil
 	s.Redirects, s.HTTP, s.Canary, s.Watch, s.Overlap, s.Rehearse = nil, nil, nil, 0, false, false
 	s.BackupSchedule, s.History, s.RestoreAfter = "", 0, 0

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"slipway/api"
 	"slipway/api/pb"
@@ -22,6 +23,7 @@ type isolationDoc struct {
 
 	policy    []byte
 	guards    bool
+	byDefault bool
 	version   uint64 // counts the changes of the policy
 	addresses names
 	published isolationVersion                       // what sessions were last woken for
@@ -48,10 +50,10 @@ func (d *isolationDoc) follow(v *state.View, ch state.Changes) {
 		d.policy = doc
 		d.version++
 	}
-	if d.guards == p.Guards() && d.addresses.at > 0 {
+	if d.guards == p.Guards() && d.byDefault == p.ByDefault && d.addresses.at > 0 {
 		return
 	}
-	d.guards = p.Guards()
+	d.guards, d.byDefault = p.Guards(), p.ByDefault
 	d.addresses = names{journal: journal[nameEndpoint]{at: d.addresses.at}}
 	d.locate(v, state.Everything())
 	d.addresses.fill()
@@ -104,9 +106,15 @@ func (d *isolationDoc) locate(v *state.View, stale state.Changes) {
 // locateNodes reads the addresses of the nodes. One is not away if a node that is up has it too.
 func (d *isolationDoc) locateNodes(v *state.View) {
 	up := map[string]bool{}
+	var checking []string
 	for n := range v.Nodes() {
 		up[n.Addr] = up[n.Addr] || n.Status == api.NodeReady
+		if d.byDefault && n.Status == api.NodeReady && n.NoIsolation() == "" {
+			first, _, _ := strings.Cut(n.Subnet, "/")
+			checking = append(checking, first)
+		}
 	}
+	d.set(isolation.CheckingName, checking)
 	all := slices.Collect(maps.Keys(up))
 	d.set(isolation.NodesName, all)
 	d.set(isolation.AwayName, slices.DeleteFunc(all, func(addr string) bool { return up[addr] }))

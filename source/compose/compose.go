@@ -218,6 +218,7 @@ func (c *converter) convert(model map[string]any) {
 	c.noteProfiles()
 	c.findBases()
 	c.nameServices()
+	c.unpublishIsolated()
 	c.inheritVolumes()
 	c.readEnvFiles()
 	c.readSecrets()
@@ -233,8 +234,8 @@ func (c *converter) convert(model map[string]any) {
 	}
 	c.publish()
 	c.closeToOthers()
+	c.writeNetworks()
 	c.forgetEmpty()
-	c.noteNetworks()
 	c.noteUnset()
 	c.extend()
 }

@@ -24,13 +24,14 @@ type memory struct {
 	Synced map[string]syncMode `yaml:"synced,omitempty"`
 	// TCP has the ports of each service that were found not to speak HTTP.
 	TCP map[string][]uint32 `yaml:"tcp,omitempty"`
-	// Closed means that other apps cannot call the services that publish nothing. Apps that ran before this was so are
-	// open.
+	// Closed means that the services that publish nothing get an empty allow list, see closeToOthers.
 	Closed bool `yaml:"closed,omitempty"`
 
 	// The rest of the manifest has these: the port with a URL of each service, and which run once.
 	urls map[string]string
 	once map[string]bool
+	// public is true for the services that have a URL or a balancer.
+	public map[string]bool
 	// hasVolumes is true for the services that may have data.
 	hasVolumes map[string]bool
 	// groups joins the services that share volumes, directly or through others.
@@ -52,7 +53,7 @@ func recall(manifest string) *memory {
 		Volumes: map[string]string{}, Databases: map[string]string{}, EnvFiles: map[string]map[string]string{},
 		Secrets: map[string]secretMemory{}, TCP: map[string][]uint32{}, Closed: manifest == "",
 		urls: map[string]string{}, once: map[string]bool{}, hasVolumes: map[string]bool{},
-		Synced: map[string]syncMode{}, groups: groups{},
+		Synced: map[string]syncMode{}, groups: groups{}, public: map[string]bool{},
 	}
 	var doc map[string]yaml.Node
 	if yaml.Unmarshal([]byte(manifest), &doc) != nil {
@@ -69,19 +70,26 @@ func recall(manifest string) *memory {
 	m.Files, m.Closed = read.Files, read.Closed
 	maps.Copy(m.TCP, read.TCP)
 	var services map[string]struct {
-		Port    string
-		Once    bool
-		Volumes []yaml.Node
+		Port     string
+		Once     bool
+		Internal bool
+		Volumes  []yaml.Node
 	}
 	n := doc["services"]
 	_ = n.Decode(&services) // it skips what x-slipway has given another form
 	for name, s := range services {
 		m.urls[name], m.once[name] = s.Port[strings.LastIndexByte(s.Port, ':')+1:], s.Once
-		m.hasVolumes[name] = len(s.Volumes) > 0
+		m.hasVolumes[name], m.public[name] = len(s.Volumes) > 0, s.Port != "" && !s.Internal
 		for _, entry := range s.Volumes {
 			source, _, _ := strings.Cut(entry.Value, ":")
 			m.groups.join(name, "/"+volumeName(source)) // no service has such a name
 		}
+	}
+	var balancers map[string]struct{ Service string }
+	n = doc["balancers"]
+	_ = n.Decode(&balancers) // a manifest may have none
+	for _, b := range balancers {
+		m.public[b.Service] = true
 	}
 	for _, key := range read.Seeds {
 		m.Synced[key] = syncOnce

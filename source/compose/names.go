@@ -117,35 +117,3 @@ func (c *converter) writeDNS(t *draft.Table, s types.ServiceConfig) {
 		}
 	}
 }
-
-// noteNetworks says which separations are not kept.
-func (c *converter) noteNetworks() {
-	if a, b := c.separated(); a != "" {
-		c.note(c.at("networks"), "networks do not separate services: each can reach all others, also %s and %s", a, b)
-	}
-	for _, name := range sortedKeys(c.project.Networks) {
-		if !slices.ContainsFunc(c.services, func(s types.ServiceConfig) bool { return hasKey(s.Networks, name) }) {
-			continue
-		}
-		switch n, at := c.project.Networks[name], c.at("networks", name); {
-		case n.Internal:
-			c.note(at, "network %s is not internal: its services can reach the internet", name)
-		case bool(n.External):
-			c.note(at, "network %s is external, which has no effect; a service of another app has the name SERVICE.APP", name)
-		case !slices.Contains([]string{"", "bridge", "overlay"}, n.Driver):
-			c.note(at, "network %s: the driver %s has no effect; services have addresses in the rack only", name, n.Driver)
-		}
-	}
-}
-
-// separated returns two services that have no network in common, if there are any.
-func (c *converter) separated() (a, b string) {
-	for i, one := range c.services {
-		for _, other := range c.services[:i] {
-			if !slices.ContainsFunc(sortedKeys(one.Networks), func(n string) bool { return hasKey(other.Networks, n) }) {
-				return other.Name, one.Name
-			}
-		}
-	}
-	return "", ""
-}

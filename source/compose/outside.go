@@ -4,37 +4,8 @@ import (
 	"slices"
 	"strconv"
 
-	"go.yaml.in/yaml/v3"
-
 	"slipway/api/pattern"
 )
-
-// closeToOthers keeps other apps from the services that publish nothing, as the network of a project does. Files count
-// on that: many have a database without a password.
-func (c *converter) closeToOthers() {
-	own, _ := c.project.Extensions[extension].(map[string]any)
-	open, told := own["open"].(bool)
-	delete(own, "open") // it is no key of the manifest
-	if told {
-		c.memory.Closed = !open
-	}
-	var private []string
-	for _, s := range c.services {
-		t := c.top.Table(c.sectionOf(s.Name)).Table(c.names[s.Name])
-		keys, _ := s.Extensions[extension].(map[string]any)
-		if t.Has("port") || c.hasBalancer(s) || hasKey(keys, "allow") || hasKey(keys, "port") || c.runsOnce(s) {
-			continue
-		}
-		private = append(private, s.Name)
-		if c.memory.Closed {
-			t.Set("allow", &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle})
-		}
-	}
-	if !c.memory.Closed && !told && len(private) > 0 {
-		c.warn(place{}, "other apps can call %s, which Docker would not allow. See who does with slipway apps network, and then "+
-			"add %s: {open: false} at the top of the file; or true, to keep it so", list(private), extension)
-	}
-}
 
 var (
 	// ownAddress matches the variables in which apps have the address that their users type.

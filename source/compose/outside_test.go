@@ -12,22 +12,6 @@ func TestAnUnclearSiteIsNotGuessed(t *testing.T) {
 	contains(t, failure(t, Options{Dir: project(t, text)}), "8999 of node", "app_protocol: http")
 }
 
-func TestOnlyANewAppIsClosedToOthers(t *testing.T) {
-	const text = "services: {web: {image: web, ports: [80]}, queue: {image: queue}}\n"
-	dir := project(t, text)
-	first := deploy(t, Options{Dir: dir})
-	if !first.service(t, "queue").Spec.Closed || first.service(t, "web").Spec.Closed {
-		t.Errorf("only queue must be closed:\n%s", first.Manifest)
-	}
-	const older = "services: {web: {image: web, port: 80}, queue: {image: queue}}\nx-compose: {}\n"
-	running := deploy(t, Options{Dir: dir, Previous: older})
-	lacks(t, running.Manifest, "allow")
-	contains(t, strings.Join(running.Warnings, "\n"), "other apps can call queue", "{open: false}")
-
-	put(t, dir, "compose.yaml", text+"x-slipway: {open: false}\n")
-	contains(t, deploy(t, running.next(dir)).Manifest, "allow: []")
-}
-
 func TestAnUnclearAddressOnLocalhostIsAWarning(t *testing.T) {
 	for value, warned := range map[string]bool{
 		"http://127.0.0.1:3000": true, "http://localhost:3000": false, "http://localhost:9": false, "$SERVICE_URL": false,

@@ -216,6 +216,5 @@ func (l *detector) checkRedis() {
 	if r := l.resource("redis"); r != nil && l.which("Gemfile", "artisan") == "" &&
 		gets("REDIS_HOST") && !gets("REDIS_URL") && !gets("REDIS_PASS") {
 		r.Login = `{password: ""}`
-		l.check("Redis has no password, as the app reads none: make it send REDIS_PASS, and remove login from slipway.yml")
 	}
 }

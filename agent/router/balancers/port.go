@@ -44,7 +44,7 @@ type settings struct {
 
 // allows reports whether a client may connect.
 func (n *settings) allows(client netip.Addr) bool {
-	return (len(n.allow) == 0 || contains(n.allow, client)) && n.gate.AdmitsOutsider(client, n.key)
+	return (len(n.allow) == 0 || contains(n.allow, client)) && n.gate.AdmitsOutsider(client, n.key, n.allow)
 }
 
 func contains(networks []netip.Prefix, a netip.Addr) bool {

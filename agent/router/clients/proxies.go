@@ -94,6 +94,18 @@ func proxyHeader(r *http.Request) *proxyproto.Header {
 	return nil
 }
 
+// Peer returns the address from which a request has arrived, whatever a trusted proxy says about its client.
+func Peer(r *http.Request) netip.Addr {
+	remote := r.RemoteAddr
+	if s, _ := r.Context().Value(connKey{}).(*served); s != nil {
+		if c, ok := s.belowTLS().(*proxyConn); ok {
+			remote = c.socket.RemoteAddr().String()
+		}
+	}
+	at, _ := netip.ParseAddrPort(remote) // what is no address is no process
+	return at.Addr().Unmap()
+}
+
 // forwardedProto returns "http" or "https" from X-Forwarded-Proto, or "". Some proxies append their value, some replace
 // what there is. The client may have forged everything before the value of the proxy that it reached.
 func forwardedProto(h http.Header, hops int) string {

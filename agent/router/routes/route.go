@@ -140,8 +140,8 @@ func (rt *Route) divide(s *Split) {
 	}
 }
 
-// Public reports whether the route is open to strangers. A denylist does not change that.
-func (rt *Route) Public() bool { return !rt.restricted }
+// Whitelist returns the networks whose clients the route admits; none if it is open to strangers.
+func (rt *Route) Whitelist() []netip.Prefix { return rt.allowed }
 
 // Admits reports whether a client at an address may use the route.
 func (rt *Route) Admits(remote string) bool {

@@ -83,8 +83,10 @@ func resource() Rule {
 
 		"renamedFrom": name().slipwayOnly(),
 
-		"aliases": listOf(looseHost()).slipwayOnly(),
-		"allow":   listOf(name()).slipwayOnly(),
+		"aliases":  listOf(looseHost()).slipwayOnly(),
+		"allow":    listOf(name()).slipwayOnly(),
+		"networks": listOf(name()).slipwayOnly(),
+		"isolated": flag().slipwayOnly(),
 		"login": tableOf(Keys{
 			"user": text().encrypted(), "database": text().encrypted(),
 			"password": text().encrypted(), "rootPassword": text().encrypted(),

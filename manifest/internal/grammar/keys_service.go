@@ -132,6 +132,8 @@ func networkKeys() Keys {
 		"dnsConfig":          dnsConfig().v3(),
 		"aliases":            listOf(looseHost()).slipwayOnly(),
 		"allow":              listOf(name()).slipwayOnly(),
+		"networks":           listOf(name()).slipwayOnly(),
+		"isolated":           flag().slipwayOnly(),
 		"hosts":              mapOf(address()).slipwayOnly(),
 		"hostname":           hostname().slipwayOnly(),
 	}

@@ -18,6 +18,8 @@ type Reader struct {
 	Secrets func(*api.Release) (api.ReleaseSecrets, error)
 
 	apps    map[api.AppName]isolation.App     // without Linked
+	shared  map[api.AppName]bool              // the apps that are shared resources
+	origins map[api.AppName]api.AppName       // the app of each preview, whose settings may put that behind a login
 	targets map[*api.Release][]api.ServiceKey // where the variables of a release lead; a rename replaces its record
 }
 
@@ -25,7 +27,8 @@ type Reader struct {
 // lacks the links of a release that could not be decrypted.
 func (r *Reader) Policy(v *state.View, ch state.Changes) (isolation.Policy, error) {
 	if ch.All || r.apps == nil {
-		r.apps = map[api.AppName]isolation.App{}
+		r.apps, r.shared = map[api.AppName]isolation.App{}, map[api.AppName]bool{}
+		r.origins = map[api.AppName]api.AppName{}
 		for a := range v.Apps() {
 			r.read(v, a.Name)
 		}
@@ -33,41 +36,69 @@ func (r *Reader) Policy(v *state.View, ch state.Changes) (isolation.Policy, erro
 	for name := range ch.Apps {
 		r.read(v, name)
 	}
-	p := isolation.Policy{Closed: v.Rack().Closed, Apps: maps.Clone(r.apps)}
+	for preview, origin := range maps.Clone(r.origins) {
+		if ch.Apps[origin] {
+			r.read(v, preview)
+		}
+	}
+	p := isolation.Policy{Closed: v.Rack().Closed, ByDefault: v.ClosedByDefault(), Apps: maps.Clone(r.apps)}
 	if !p.Guards() {
 		return isolation.Policy{}, nil
 	}
-	return p, r.link(v, &p)
+	if len(r.shared) == 0 { // so no release must be decrypted
+		r.targets = nil
+		return p, nil
+	}
+	err := r.link(v, &p)
+	return p, err
 }
 
-// read reads the part of one app. A service has the list of the release that the app is moving to. One that this
-// release lacks keeps its list while it is being stopped.
+// read reads the part of one app.
 func (r *Reader) read(v *state.View, name api.AppName) {
 	delete(r.apps, name)
+	delete(r.shared, name)
+	delete(r.origins, name)
 	a, ok := v.App(name)
 	if !ok {
 		return
+	}
+	if a.Preview != nil {
+		r.origins[name] = a.Preview.App
 	}
 	app := isolation.App{Closed: a.Closed, Confined: a.Confined || a.Trial, Offline: a.Trial}
 	if t := v.TeamOf(name); t != nil {
 		app.Team, app.Series = t.Name, t.Quota.SeriesMax()
 	}
+	releases := running(v, a)
+	app.Allow = allowLists(releases)
+	if v.ClosedByDefault() {
+		app.Services, app.Allowances = declared(releases, v.BehindLogin(name)), allowances(a)
+	}
+	if app.Closed || app.Confined || app.Allow != nil || app.Team != "" || app.Services != nil || app.Allowances != nil {
+		r.apps[name] = app
+	}
+	if release, ok := v.Release(v.TargetRelease(a)); ok && onlyResource(release) {
+		r.shared[name] = true
+	}
+}
+
+// allowLists returns the list of each service that has one; nil for none. A service has the list of the first release.
+// One that this release lacks keeps its list while it is being stopped.
+func allowLists(releases []*api.Release) (lists map[api.ServiceName][]api.AppName) {
 	seen := map[api.ServiceName]bool{}
-	for _, release := range running(v, a) {
+	for _, release := range releases {
 		for i := range release.Services {
 			s := &release.Services[i]
 			if s.Closed && !seen[s.Name] {
-				if app.Allow == nil {
-					app.Allow = map[api.ServiceName][]api.AppName{}
+				if lists == nil {
+					lists = map[api.ServiceName][]api.AppName{}
 				}
-				app.Allow[s.Name] = s.Allow
+				lists[s.Name] = s.Allow
 			}
 			seen[s.Name] = true
 		}
 	}
-	if app.Closed || app.Confined || app.Allow != nil || app.Team != "" {
-		r.apps[name] = app
-	}
+	return lists
 }
 
 // running returns the releases of which an app may have processes, first the one that it is moving to.
@@ -91,8 +122,10 @@ func Shared(v *state.View, k api.ServiceKey) bool {
 		return false
 	}
 	r, ok := v.Release(v.TargetRelease(a))
-	return ok && len(r.Services) == 1 && r.Services[0].Name == k.Service && r.Services[0].Resource != ""
+	return ok && onlyResource(r) && r.Services[0].Name == k.Service
 }
+
+func onlyResource(r *api.Release) bool { return len(r.Services) == 1 && r.Services[0].Resource != "" }
 
 // link adds to each shared resource that is closed the apps that have its URL. Anybody can write a URL, so a link does
 // not lead into a team.
