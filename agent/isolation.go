@@ -2,9 +2,12 @@ package agent
 
 import (
 	"context"
+	"maps"
 	"net/netip"
+	"slices"
 
 	"slipway/agent/firewall"
+	"slipway/agent/health"
 	"slipway/agent/network"
 	"slipway/api"
 	"slipway/api/pb"
@@ -16,6 +19,7 @@ type Isolation interface {
 	// Set returns when a policy holds, with the addresses by the names that servers use.
 	Set(ctx context.Context, p isolation.Policy, addresses map[string][]netip.AddrPort) error
 	Report(ctx context.Context) (isolation.Report, error)
+	Connections() ([]isolation.Connection, error)
 }
 
 // isolate enforces what the servers have sent. The session waits for it, and ends if it fails, so that no process
@@ -33,16 +37,46 @@ func (w *worker) isolate(ctx context.Context, m *pb.Isolation) (err error) {
 	return w.agent.cfg.Isolation.Set(ctx, w.policy, addresses)
 }
 
+var errNoFirewall = api.Errorf(api.CodeNotFound, "this node has no firewall")
+
 // serveCalls sends what the node enforces and has counted.
-func (a *Agent) serveCalls(ctx context.Context, stream FrameStream) error {
+func (a *Agent) serveCalls(ctx context.Context, open *pb.Open, stream FrameStream) error {
 	if a.cfg.Isolation == nil {
-		return api.Errorf(api.CodeNotFound, "this node has no firewall")
+		return errNoFirewall
 	}
 	report, err := a.cfg.Isolation.Report(ctx)
 	if err != nil {
 		return err
 	}
+	if string(open.Query) == isolation.OnlyRefusals {
+		report.Calls = slices.DeleteFunc(slices.Clone(report.Calls), func(c api.Call) bool {
+			return !c.RefusedLately(a.cfg.Now())
+		})
+	}
 	return answer(stream, pb.Marshal(report))
+}
+
+// serveSurvey sends the open connections between processes, and the ports on which those of the node listen.
+func (a *Agent) serveSurvey(ctx context.Context, stream FrameStream) error {
+	if a.cfg.Isolation == nil {
+		return errNoFirewall
+	}
+	connections, err := a.cfg.Isolation.Connections()
+	if err != nil {
+		return err
+	}
+	a.mu.Lock()
+	processes := slices.Collect(maps.Keys(a.supervisors))
+	a.mu.Unlock()
+	survey := isolation.Survey{Connections: connections, Listeners: map[api.ProcessID][]isolation.Port{}}
+	for _, id := range processes {
+		if c, err := a.cfg.Runtime.Inspect(ctx, id); err == nil && c.Pid > 0 {
+			if ports, err := health.Listeners(c.Pid); err == nil {
+				survey.Listeners[id] = ports
+			}
+		}
+	}
+	return answer(stream, pb.Marshal(survey))
 }
 
 // announce reports the address of a process that has no container yet, so that other nodes know it in time.

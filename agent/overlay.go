@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"slipway/agent/firewall"
 	"slipway/agent/network"
 	"slipway/api"
 	"slipway/api/pb"
@@ -34,6 +35,9 @@ type subnet struct {
 func openNetwork(ctx context.Context, o Options, machine api.Node, domain string) (*network.Network, error) {
 	own, err := loadSubnet(o.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
+		if why := firewall.LoadBridgeFilter(ctx); why != nil { // the rack refuses such a node before it has a record of it
+			machine.Attributes[api.AttributeNoIsolation] = why.Error()
+		}
 		own, err = askSubnet(ctx, o, machine)
 	}
 	if err != nil {

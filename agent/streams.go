@@ -137,7 +137,10 @@ func (a *Agent) serve(ctx context.Context, open *pb.Open, stream FrameStream) er
 		return a.files.Serve(ctx, open, stream)
 	}
 	if open.Kind == isolation.StreamKind {
-		return a.serveCalls(ctx, stream)
+		return a.serveCalls(ctx, open, stream)
+	}
+	if open.Kind == isolation.SurveyKind {
+		return a.serveSurvey(ctx, stream)
 	}
 	if open.Kind == diskquery.StreamKind {
 		return a.serveDisks(ctx, open, stream)

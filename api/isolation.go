@@ -5,6 +5,9 @@ import "time"
 // AttributeNoIsolation is the attribute that says why a node cannot keep apps apart. Other nodes do not have it.
 const AttributeNoIsolation = "network.no-isolation"
 
+// NoIsolationRemedy says how to repair a node that cannot keep apps apart.
+const NoIsolationRemedy = "run `slipwayd check --role agent` there, apply its fixes, and restart the agent"
+
 // NoIsolation returns why a node cannot keep apps apart; "" if it can.
 func (n *Node) NoIsolation() string { return n.Attributes[AttributeNoIsolation] }
 
@@ -17,14 +20,19 @@ type Allowance struct {
 
 // Network says which apps may call each other, and which have done so.
 type Network struct {
-	// Closed means that all apps of the rack are closed.
+	// ClosedByDefault means that an app reaches only what was declared for it. It is false until an upgrade from version
+	// 0.6 is finished.
+	ClosedByDefault bool `json:"closed_by_default"`
+	// Closed means that an admin has closed all apps of the rack, including their declared ports.
 	Closed bool `json:"closed"`
-	// Rules has each service that is closed, and Confined the apps that may call no other.
+	// Rules has each service that a manifest, a team or an admin closes, and Confined the apps that may call no other.
 	Rules    []AllowRule `json:"rules"`
 	Confined []AppName   `json:"confined"`
 	Calls    []Call      `json:"calls"`
-	// Needed has the lists that services need, so that all of Calls are allowed when they are closed.
-	Needed []AllowRule `json:"needed"`
+	// Allowances has the services that are open to some apps by an Allowance. Needed has the allow lists that would
+	// replace these. They also name the apps that have called a service without one, because a list refuses all others.
+	Allowances []AllowRule `json:"allowances"`
+	Needed     []AllowRule `json:"needed"`
 	// Behind has the nodes that may not enforce the rules, or whose calls are missing, with the reason.
 	Behind map[string]string `json:"behind,omitempty"`
 }
@@ -38,8 +46,16 @@ type AllowRule struct {
 	Linked []AppName `json:"linked,omitempty"`
 	// Hidden is how many more apps belong in these lists, which the token may not see.
 	Hidden int `json:"hidden,omitempty"`
-	// By says what closes it: "manifest", "app", "rack" or "team". It is "" in Network.Needed.
+	// By says what closes it: "manifest", "app", "rack" or "team". It is set only in Network.Rules.
 	By string `json:"by,omitempty"`
+}
+
+// InManifest returns the section of the manifest that declares a service, and its name there.
+func (s ServiceName) InManifest() (section, name string) {
+	if s.Resource().Service() == s {
+		return "resources", string(s.Resource())
+	}
+	return "services", string(s)
 }
 
 // Call counts the connections, and the requests through routers, from one service to a service of another app. The
@@ -56,6 +72,12 @@ type Call struct {
 	// Refusal says why such a call is refused now; "" if it is allowed.
 	Refusal string `json:"refusal,omitempty"`
 }
+
+// Callee returns the service that was called.
+func (c *Call) Callee() ServiceKey { return ServiceKey{App: c.App, Service: c.Service} }
+
+// RefusedLately reports whether the last refusal is recent enough to be a trouble.
+func (c *Call) RefusedLately(now time.Time) bool { return now.Sub(c.LastRefused) < 15*time.Minute }
 
 // Last returns the time of the last call.
 func (c *Call) Last() time.Time {

@@ -37,6 +37,7 @@ const (
 	TroubleLogin       TroubleKind = "login"    // its object is "provider"
 	TroubleVariable    TroubleKind = "variable" // its object is the reference to a shared value
 	TroubleRequests    TroubleKind = "requests" // its object is the service
+	TroubleNetwork     TroubleKind = "network"  // its object is the calling service, or a node
 )
 
 // TroubleKinds returns all kinds of trouble.
@@ -46,7 +47,7 @@ func TroubleKinds() []TroubleKind {
 		TroubleVolume, TroubleBackup, TroubleArchive, TroubleCertificate, TroubleBuild, TroubleDeployment, TroubleTimer,
 		TroubleDrain, TroubleAWS, TroublePool, TroubleUpgrade, TroubleAlert, TroubleChannel, TroubleGit, TroubleJob,
 		TroubleOperation, TroubleVariable, TroubleFiles, TroublePort, TroubleConnections, TroubleLogin,
-		TroubleRequests, TroubleDomain,
+		TroubleRequests, TroubleDomain, TroubleNetwork,
 	}
 }
 

@@ -304,7 +304,7 @@ func (s *Server) openServices() (err error) {
 	s.dispatch = dispatch.New(dispatch.Config{
 		Store: s.store, Secrets: processSecrets{secrets, s.authority},
 		Sources: nodeFiles{sourceFiles{s.sources, s}}, Now: time.Now, Log: s.cfg.Log,
-		ConfirmedView: s.store.Linearizable,
+		ConfirmedView: s.store.Linearizable, Development: s.cfg.Development,
 		ExchangeLogin: s.aws().RegistryLogin,
 		Authorize:     auth.AuthorizeNode, Issue: s.authority.issue, Leader: s.leaderAddr,
 		Leaving:    func(v *state.View, n *api.Node) (string, error) { return s.control.Leaving(v, n) },

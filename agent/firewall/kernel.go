@@ -42,21 +42,30 @@ func (k *kernel) set(name string) *nftables.Set {
 	return &nftables.Set{Table: table, Name: name}
 }
 
+// LoadBridgeFilter loads the kernel module with which rules can apply between the ports of a bridge.
+func LoadBridgeFilter(ctx context.Context) error {
+	const settings = "/proc/sys/net/bridge"
+	if _, err := os.Stat(settings); err == nil {
+		return nil
+	}
+	out, _ := exec.CommandContext(ctx, "modprobe", "br_netfilter").CombinedOutput() // the next line tells
+	if _, err := os.Stat(settings); err != nil {
+		return fmt.Errorf("its kernel lacks the module br_netfilter %s", bytes.TrimSpace(out))
+	}
+	// The module's default would send the other bridges of the machine through its firewall from now on.
+	for _, family := range []string{"iptables", "ip6tables", "arptables"} {
+		if err := os.WriteFile(settings+"/bridge-nf-call-"+family, []byte("0"), 0); err != nil {
+			return fmt.Errorf("leave other bridges unfiltered: %w", err)
+		}
+	}
+	return nil
+}
+
 // prepare makes packets between the ports of the bridge pass the rules, whatever the machine does for other bridges.
 // Its error says what the kernel lacks.
 func (k *kernel) prepare(ctx context.Context, t *isolation.Table) error {
-	const settings = "/proc/sys/net/bridge"
-	if _, err := os.Stat(settings); err != nil {
-		out, _ := exec.CommandContext(ctx, "modprobe", "br_netfilter").CombinedOutput() // the next line tells
-		if _, err := os.Stat(settings); err != nil {
-			return fmt.Errorf("its kernel lacks the module br_netfilter %s", bytes.TrimSpace(out))
-		}
-		// The module's default would send the other bridges of the machine through its firewall from now on.
-		for _, family := range []string{"iptables", "ip6tables", "arptables"} {
-			if err := os.WriteFile(settings+"/bridge-nf-call-"+family, []byte("0"), 0); err != nil {
-				return fmt.Errorf("leave other bridges unfiltered: %w", err)
-			}
-		}
+	if err := LoadBridgeFilter(ctx); err != nil {
+		return err
 	}
 	link, err := netlink.LinkByName(k.bridge)
 	if err != nil {

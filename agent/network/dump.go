@@ -2,6 +2,7 @@ package network
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
@@ -31,6 +32,17 @@ func addresses(link netlink.Link) ([]netlink.Addr, error) {
 // neighbours returns the neighbour entries of a link and family.
 func neighbours(link, family int) ([]netlink.Neigh, error) {
 	return dump(func() ([]netlink.Neigh, error) { return netlink.NeighList(link, family) })
+}
+
+// Flows returns the IPv4 entries of the conntrack table.
+func Flows() ([]*netlink.ConntrackFlow, error) {
+	flows, err := dump(func() ([]*netlink.ConntrackFlow, error) {
+		return netlink.ConntrackTableList(netlink.ConntrackTable, unix.AF_INET)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list the open connections: %w", err)
+	}
+	return flows, nil
 }
 
 // deleteFlows deletes the conntrack entries that match.

@@ -2972,6 +2972,8 @@ type CloseNetworkRequest struct {
 	Outgoing      bool                   `protobuf:"varint,3,opt,name=outgoing,proto3" json:"outgoing,omitempty"` // the calls that the app makes, instead of those that it gets
 	Closed        bool                   `protobuf:"varint,4,opt,name=closed,proto3" json:"closed,omitempty"`
 	RequestId     string                 `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	Service       string                 `protobuf:"bytes,6,opt,name=service,proto3" json:"service,omitempty"` // with caller: remove or add only the allowance of that app for this service
+	Caller        string                 `protobuf:"bytes,7,opt,name=caller,proto3" json:"caller,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3037,6 +3039,20 @@ func (x *CloseNetworkRequest) GetClosed() bool {
 func (x *CloseNetworkRequest) GetRequestId() string {
 	if x != nil {
 		return x.RequestId
+	}
+	return ""
+}
+
+func (x *CloseNetworkRequest) GetService() string {
+	if x != nil {
+		return x.Service
+	}
+	return ""
+}
+
+func (x *CloseNetworkRequest) GetCaller() string {
+	if x != nil {
+		return x.Caller
 	}
 	return ""
 }
@@ -9727,14 +9743,16 @@ const file_control_proto_rawDesc = "" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n" +
 	"\x03all\x18\x03 \x01(\bR\x03all\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x04 \x01(\tR\trequestId\"\x8e\x01\n" +
+	"request_id\x18\x04 \x01(\tR\trequestId\"\xc0\x01\n" +
 	"\x13CloseNetworkRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n" +
 	"\x04rack\x18\x02 \x01(\bR\x04rack\x12\x1a\n" +
 	"\boutgoing\x18\x03 \x01(\bR\boutgoing\x12\x16\n" +
 	"\x06closed\x18\x04 \x01(\bR\x06closed\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x05 \x01(\tR\trequestId\"]\n" +
+	"request_id\x18\x05 \x01(\tR\trequestId\x12\x18\n" +
+	"\aservice\x18\x06 \x01(\tR\aservice\x12\x16\n" +
+	"\x06caller\x18\a \x01(\tR\x06caller\"]\n" +
 	"\x10ExpireAppRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n" +
 	"\aexpires\x18\x02 \x01(\x03R\aexpires\x12\x1d\n" +

@@ -23,6 +23,7 @@ type firewall struct {
 	policy    isolation.Policy
 	addresses map[string][]netip.AddrPort
 	calls     []api.Call
+	open      []isolation.Connection
 	broken    error
 }
 
@@ -39,6 +40,12 @@ func (f *firewall) Report(context.Context) (isolation.Report, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return isolation.Report{Policy: f.policy.Digest(), Calls: f.calls}, nil
+}
+
+func (f *firewall) Connections() ([]isolation.Connection, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.open, nil
 }
 
 func (f *firewall) with(do func()) {
@@ -65,9 +72,6 @@ func TestNodesLearnWhoMayCallWhom(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		f := &r.machines["n1"].firewall
 		succeeded(r, r.deploy("shop", bare(2, "")))
-		if f.knows("shop/web") != 0 {
-			t.Error("an open rack sends the addresses of its processes")
-		}
 		succeeded(r, r.deploy("bank", allowing("[shop]")))
 		if f.refuses("blog", "bank", "web") != isolation.ByManifest || f.refuses("shop", "bank", "web") != isolation.None ||
 			f.knows("shop/web") != 2 || f.knows("bank/web") != 1 || f.knows(isolation.NodesName) != 1 {
@@ -78,9 +82,7 @@ func TestNodesLearnWhoMayCallWhom(t *testing.T) {
 		r.must(nil, r.DeleteApp(r.ctx, "shop"))
 		r.await("the end of its addresses", time.Minute, func() bool { return f.knows("shop/web") == 0 && f.knows("bank/web") == 1 })
 		succeeded(r, r.deploy("bank", bare(1, "")))
-		r.await("an open rack", time.Minute, func() bool {
-			return f.knows("bank/web") == 0 && f.refuses("blog", "bank", "web") == isolation.None
-		})
+		r.await("the end of the list", time.Minute, func() bool { return f.refuses("blog", "bank", "web") == isolation.None })
 
 		// A node that cannot enforce a rule starts nothing, and is named.
 		f.with(func() { f.broken = errors.New("nft fails") })
@@ -125,6 +127,9 @@ func TestLinksAndCallsFollowTokens(t *testing.T) {
 			t.Errorf("a deployer opens an app: %v", err)
 		}
 
+		for _, app := range []api.AppName{"bank", "blog"} {
+			r.must(nil, r.SetAllowance(r.ctx, app, api.Allowance{From: "shop", Service: "web"}, true))
+		}
 		now := time.Now()
 		call := func(from, to api.AppName, passed, refused uint64, at time.Time) api.Call {
 			return api.Call{FromApp: from, FromService: "web", App: to, Service: "web", Passed: passed, Refused: refused, LastPassed: at, LastRefused: at}

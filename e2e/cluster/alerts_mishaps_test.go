@@ -31,7 +31,7 @@ func mishaps() []story {
 		}},
 		{"visitors", 1, nil, []mishap{
 			{api.TroubleAlert, (*watched).failingRequests},
-			{api.TroubleDomain, (*watched).movedAddress},
+			{api.TroubleDomain, (*watched).movedAddress}, {api.TroubleNetwork, (*watched).refusedCall},
 			{api.TroubleRequests, func(*watched) func() { return func() {} }}, // the same errors cause both
 		}},
 		{"outside", 1, (*watched).withCAAndProvider, []mishap{
@@ -362,6 +362,13 @@ func (r *watched) wrongPort() func() {
 	r.Must("deploy", r.Source("misled", "services:\n  web:\n    build: .\n    port: 8001\n    environment: [PORT=8000]\n"+
 		"    health: {disable: true}\n    scale: {count: 1, cpu: 20, memory: 32}\n"), "-a", "misled")
 	return func() { r.app("misled", "") }
+}
+
+func (r *watched) refusedCall() func() {
+	r.app("guarded", "    allow: []\n")
+	r.app("nosy", "")
+	r.fails("exec", "web", "-a", "nosy", "--", "/testapp", "get", "http://web.guarded:8000/")
+	return func() { r.app("guarded", "    allow: [nosy]\n") }
 }
 
 func (r *watched) movedAddress() func() {

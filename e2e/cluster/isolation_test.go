@@ -132,7 +132,7 @@ const hello, refused, forbidden = "hello", "Connection refused", "403 Forbidden"
 func (r *isolated) openByDefault() {
 	r.gets("orders", r.ledger, hello)
 	r.reaches("wiki", "orders", hello)
-	r.mentions(r.Must("network"), "orders/web", "ledger/api", "# ledger\nservices:\n  api:\n    allow: [orders]\n", "allow: [wiki]")
+	r.mentions(r.Must("network"), "orders/web", "ledger/api", "wiki/web")
 }
 
 func (r *isolated) allow() {

@@ -244,10 +244,11 @@ func (a anywhere) inABrowser(app api.AppName) {
 func (a anywhere) standIns() map[api.ServiceName]string {
 	dir := a.T.TempDir()
 	must(a.T, os.WriteFile(dir+"/slipway.yml", []byte(`resources:
-  rds: {type: postgres, image: "postgres:15", login: {password: ""}}
+  rds: {type: postgres, image: "postgres:15", login: {password: ""}, allow: [cloud]}
 services:
   cache:
     build: .
+    allow: [cloud]
     ports: [6379]
     command: >-
       redis-server --protected-mode no --port 0 --tls-port 6379 --tls-auth-clients no

@@ -123,7 +123,7 @@ func (g *Gate) Admits(ctx context.Context, client netip.Addr, to api.ServiceKey,
 		return len(whitelist) == 0 && g.now.Load().err == nil || g.AdmitsOutsider(client, to, whitelist)
 	}
 	t, whitelisted := g.table(), limits(whitelist, to)
-	if !t.Policy.Guards() || !t.confines && t.Policy.restriction(to) == None && !whitelisted {
+	if !t.Policy.Guards() || !t.confines && t.Policy.Restriction(to) == None && !whitelisted {
 		g.count(Pair{client, to}, true)
 		return true
 	}
@@ -173,7 +173,7 @@ func (g *Gate) AdmitsOutsider(client netip.Addr, to api.ServiceKey, whitelist []
 		return !client.IsPrivate() // it may be anybody of the rack
 	case !t.nodes[client]:
 		return true
-	case t.Policy.restriction(to) != None:
+	case t.Policy.Restriction(to) != None:
 		return false
 	}
 	return !t.Policy.ByDefault || !limits(whitelist, to) ||

@@ -96,7 +96,7 @@ func (p *Policy) RefusesRequest(from, to api.ServiceKey, whitelisted bool) Reaso
 	if p.Service(from).Isolated {
 		return p.refusesSome(from, to)
 	}
-	if why := p.unlessExempt(from.App, to, p.restriction(to)); why != None || !whitelisted || !p.ByDefault {
+	if why := p.unlessExempt(from.App, to, p.Restriction(to)); why != None || !whitelisted || !p.ByDefault {
 		return why
 	}
 	return p.unlessExempt(from.App, to, ByProtection)
@@ -131,7 +131,7 @@ func (a *App) listed(service api.ServiceName) []api.AppName {
 
 // ClosedBy returns what closes a service to the apps that it does not name; None if it is open.
 func (p *Policy) ClosedBy(k api.ServiceKey) Reason {
-	switch s, by := p.Service(k), p.restriction(k); {
+	switch s, by := p.Service(k), p.Restriction(k); {
 	case !p.ByDefault, by != None && by != ByTeam:
 		return by
 	case s.Isolated:
@@ -144,8 +144,8 @@ func (p *Policy) ClosedBy(k api.ServiceKey) Reason {
 	return ByTeam // the apps without a team count as one
 }
 
-// restriction returns what somebody has chosen that closes a service, and its public URL too; None for nothing.
-func (p *Policy) restriction(k api.ServiceKey) Reason {
+// Restriction returns what somebody has chosen that closes a service, and its public URL too; None for nothing.
+func (p *Policy) Restriction(k api.ServiceKey) Reason {
 	app := p.Apps[k.App]
 	switch _, listed := app.Allow[k.Service]; {
 	case listed:
@@ -164,7 +164,7 @@ func (p *Policy) restriction(k api.ServiceKey) Reason {
 // and so have processes that leave the rack and come back.
 func (p *Policy) ClosedToNodes(k api.ServiceKey) bool {
 	s := p.Service(k)
-	return p.restriction(k) != None || s.Protected || s.Isolated
+	return p.Restriction(k) != None || s.Protected || s.Isolated
 }
 
 // Callers returns who may connect to all ports of a service although it is closed or they are confined. It leaves out

@@ -20,6 +20,9 @@ const (
 // StreamKind is the kind of stream that asks a node for its Report.
 const StreamKind = "calls"
 
+// OnlyRefusals is the query of such a stream that leaves out the calls that were not refused lately.
+const OnlyRefusals = "refusals"
+
 // Report is what a node enforces, and what it has counted.
 type Report struct {
 	Policy string     `json:"policy"` // the digest

@@ -236,6 +236,7 @@ func (cmd RenameApp) apply(c *change) *api.Error {
 		a.Rename = nil
 	}
 	c.saveApp(a)
+	r.followAllowances()
 	r.moveHosts()
 	c.event("app.renamed", r.from, string(r.from), "to "+string(r.to))
 	c.event("app.renamed", r.to, string(r.to), "from "+string(r.from))

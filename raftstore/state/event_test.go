@@ -50,7 +50,8 @@ var byMachines = []Command{
 	EndFileRestore{}, BeginMove{}, StartMove{}, PauseMove{}, EndMove{}, // see package server/data/volumes
 	BeginUpgrade{}, PauseDatabase{}, BeginPassword{}, MovePassword{}, // see volume_upgrade_test.go
 	BackUpForPatch{}, ApplyPatch{}, BackUpForRestore{}, // see package e2e/bubble
-	BeginImport{}, // see volume_import_test.go
+	AdvanceClosing{}, // see isolation_allowances_test.go
+	BeginImport{},    // see volume_import_test.go
 	NoteEnd{}, ReportDisk{}, RefuseTwin{}, MoveMachine{}, NoteProblem{}, MoveResource{}, NoteResource{}, NoteTargets{}, PutValues{},
 	PutAuthorities{}, PutImportPassword{}, PutBucketKeys{}, NoteShared{}, EndRename{},
 }
@@ -102,6 +103,8 @@ func byUsers() []Command {
 		UpdateNode{Node: "n1", Draining: &yes},
 		UpdateNode{Node: "n1", Label: map[string]string{"zone": "a"}},
 		RemoveNode{Node: "n1"},
+		CreateApp{App: api.App{Name: "caller"}},
+		SetAllowance{App: "shop", Allowance: api.Allowance{From: "caller", Service: "web"}, Allowed: true},
 		CloseNetwork{App: "shop", Closed: true},
 		CloseNetwork{Closed: true},
 		PutTeam{Team: api.Team{Name: "red"}, New: true},

@@ -9,7 +9,7 @@ import (
 )
 
 // CloseNetwork closes an app to calls of other apps, or opens it. Without an app, it does that for all of them.
-// Outgoing means the calls that the app makes instead.
+// Outgoing means the calls that the app makes instead. Closing also removes the allowances.
 type CloseNetwork struct {
 	App      api.AppName `json:",omitzero"`
 	Outgoing bool        `json:",omitzero"`
@@ -28,6 +28,9 @@ func (cmd CloseNetwork) apply(c *change) *api.Error {
 		return err
 	}
 	if cmd.App == "" {
+		for _, name := range c.AppNames() {
+			c.dropAllowances(api.AppName(name), func(api.Allowance) bool { return cmd.Closed })
+		}
 		if rack := c.rack; rack.Closed != cmd.Closed {
 			rack.Closed = cmd.Closed
 			c.saveRack(rack)
@@ -48,6 +51,7 @@ func (cmd CloseNetwork) apply(c *change) *api.Error {
 		c.saveApp(a)
 		c.event(event, a.Name, string(a.Name), what)
 	}
+	c.dropAllowances(a.Name, func(api.Allowance) bool { return cmd.Closed && !cmd.Outgoing })
 	return nil
 }
 

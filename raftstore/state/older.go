@@ -264,7 +264,7 @@ func (o older) restoresDropNotes() bool { return o < FormatV06 }
 // Builds, deployments, proposals and jobs have no Sequence. They are ordered by their times, and then by their IDs.
 func (o older) clocksOrderRecords() bool { return o < FormatV07 }
 
-// Apps are open to each other unless something closes them, and nothing can be closed while a node cannot enforce it.
+// Apps are open to each other unless a manifest, a team or an admin closes them.
 func (o older) appsAreOpen() bool { return o < FormatV07 }
 
 // A rollback keeps the number of copies, even if they then write to one volume without permission.

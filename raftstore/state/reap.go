@@ -130,6 +130,7 @@ func (c *change) removeApp(name api.AppName) {
 	}
 	c.eraseAlerts(name)
 	c.eraseApp(name)
+	c.forgetCaller(name)
 	c.settleWaiting()
 	c.event("app.removed", name, string(name), "")
 }

@@ -1,7 +1,9 @@
 package control
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -26,10 +28,12 @@ const (
 	refusalsFor = 24 * time.Hour
 )
 
-// CloseNetwork closes an app or the rack, or opens it.
+// CloseNetwork closes an app or opens it, or removes or adds one of its allowances.
 func (s *Server) CloseNetwork(ctx context.Context, r *pb.CloseNetworkRequest) error {
 	cmd := state.CloseNetwork{App: api.AppName(r.GetApp()), Outgoing: r.GetOutgoing(), Closed: r.GetClosed()}
 	switch {
+	case r.GetCaller() != "" || r.GetService() != "":
+		return s.setAllowance(ctx, r)
 	case !r.GetRack():
 		return s.changeApp(ctx, r.GetApp(), r.GetRequestId(), cmd)
 	case cmd.App != "" || cmd.Outgoing:
@@ -37,6 +41,27 @@ func (s *Server) CloseNetwork(ctx context.Context, r *pb.CloseNetworkRequest) er
 	}
 	_, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), cmd.Type(), cmd)
 	return err
+}
+
+// setAllowance adds or removes an allowance.
+func (s *Server) setAllowance(ctx context.Context, r *pb.CloseNetworkRequest) error {
+	if r.GetCaller() == "" || r.GetService() == "" || r.GetRack() || r.GetOutgoing() {
+		return api.Errorf(api.CodeInvalid, "an allowance needs an app, its service and a caller, and nothing else")
+	}
+	v, a, err := s.readApp(ctx, r.GetApp())
+	if err != nil {
+		return err
+	}
+	_, spec, err := findService(v, a, r.GetService())
+	if err != nil {
+		return err
+	}
+	if spec.Closed && !r.GetClosed() {
+		return api.Errorf(api.CodeConflict, "%s/%s has an allow list, which decides who may call it; add %s to that list "+
+			"in the manifest of %[1]s", a.Name, spec.Name, r.GetCaller())
+	}
+	return s.changeApp(ctx, r.GetApp(), r.GetRequestId(), state.SetAllowance{App: a.Name, Allowed: !r.GetClosed(),
+		Allowance: api.Allowance{From: api.AppName(r.GetCaller()), Service: spec.Name}})
 }
 
 // GetNetwork says who may call whom, and asks the nodes who has.
@@ -63,51 +88,86 @@ func (s *Server) policy(v *state.View) (isolation.Policy, error) {
 func (s *Server) network(
 	ctx context.Context, v *state.View, p *isolation.Policy, app api.AppName, limit time.Duration,
 ) api.Network {
-	within, cancel := context.WithTimeout(ctx, limit)
+	reports, missing := askEachNode[isolation.Report](ctx, s.cfg.Agents, v, isolation.StreamKind, "", limit)
+	for _, node := range lagging(reports, p) {
+		missing[node] = "it does not have the newest rules yet"
+	}
+	visible := func(app api.AppName) bool { return s.cfg.Callers.Visible(ctx, app) }
+	n := callers.Describe(v, p, callsIn(reports), callers.Question{App: app, Visible: visible})
+	n.Behind = map[string]string{}
+	for node, why := range missing {
+		n.Behind[v.NodeName(node)] = why
+	}
+	return n
+}
+
+// askEachNode asks the firewalls of the nodes a question. It returns the answers that arrive in time, and why the
+// others are missing. A node that has never started has neither.
+func askEachNode[T isolation.Report | isolation.Survey](
+	ctx context.Context, agents Agents, v *state.View, kind, query string, limit time.Duration,
+) (answers map[api.NodeID]T, missing map[api.NodeID]string) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var (
 		mu     sync.Mutex
-		calls  []api.Call
 		asking errgroup.Group
 	)
-	behind, digest := map[string]string{}, p.Digest()
+	answers, missing = map[api.NodeID]T{}, map[api.NodeID]string{}
 	asking.SetLimit(callsAtOnce)
 	for n := range v.Nodes() {
+		if n.Capacity.CPU == 0 {
+			continue
+		}
 		asking.Go(func() error {
 			defer panics.Recover(ctx)
-			report, why := s.callsOf(within, n)
-			if why == "" && report.Policy != digest {
-				why = "it does not have the newest rules yet"
-			}
+			answer, err := askFirewall[T](ctx, agents, n, &pb.Open{Kind: kind, Query: []byte(query)})
 			mu.Lock()
 			defer mu.Unlock()
-			calls = append(calls, report.Calls...)
-			if why != "" {
-				behind[v.NodeName(n.ID)] = why
+			if err != nil {
+				missing[n.ID] = err.Error()
+			} else {
+				answers[n.ID] = answer
 			}
 			return nil
 		})
 	}
 	_ = asking.Wait() // none returns an error
-	visible := func(app api.AppName) bool { return s.cfg.Callers.Visible(ctx, app) }
-	n := callers.Describe(v, p, calls, callers.Question{App: app, Visible: visible})
-	n.Behind = behind
-	return n
+	return answers, missing
 }
 
-// callsOf returns the report of a node, or why there is none.
-func (s *Server) callsOf(ctx context.Context, n *api.Node) (report isolation.Report, why string) {
+func askFirewall[T isolation.Report | isolation.Survey](
+	ctx context.Context, agents Agents, n *api.Node, question *pb.Open,
+) (answer T, err error) {
+	if why := unaskable(n); why != "" {
+		return answer, errors.New(why)
+	}
+	return askNode[T](ctx, agents, n.ID, question)
+}
+
+// unaskable returns why the firewall of a node cannot answer; "" if it may.
+func unaskable(n *api.Node) string {
 	if n.Status != api.NodeReady {
-		return report, "it is " + string(n.Status)
+		return "it is " + string(n.Status)
 	}
-	if why := n.NoIsolation(); why != "" {
-		return report, why
+	return n.NoIsolation()
+}
+
+func callsIn(reports map[api.NodeID]isolation.Report) (calls []api.Call) {
+	for _, report := range reports {
+		calls = append(calls, report.Calls...)
 	}
-	report, err := askNode[isolation.Report](ctx, s.cfg.Agents, n.ID, &pb.Open{Kind: isolation.StreamKind})
-	if err != nil {
-		return report, err.Error()
+	return calls
+}
+
+// lagging returns the nodes that enforce another policy.
+func lagging(reports map[api.NodeID]isolation.Report, p *isolation.Policy) (nodes []api.NodeID) {
+	digest := p.Digest()
+	for node, report := range reports {
+		if report.Policy != digest {
+			nodes = append(nodes, node)
+		}
 	}
-	return report, ""
+	return nodes
 }
 
 // explainRefusals adds the recent refusals of calls from and to an app, or one of its services or processes.
@@ -154,23 +214,17 @@ func party(app api.AppName, service api.ServiceName) string {
 
 // refusal says why a call is refused, and what would allow it.
 func refusal(c *api.Call) string {
-	caller := string(c.FromApp)
-	if caller == "" {
-		caller = "that app"
+	switch caller := cmp.Or(string(c.FromApp), "that app"); {
+	case c.Refusal == string(isolation.ByManifest):
+		return "allow in the manifest of the service does not list " + caller
+	case c.Refusal != string(isolation.Confined):
+		return fmt.Sprintf("%s; list %s under allow of the service, or link it if it is a shared resource",
+			callers.Cause(c), caller)
+	case c.FromApp == "":
+		return "it may call no other app"
 	}
-	switch isolation.Reason(c.Refusal) {
-	case isolation.Confined:
-		if c.FromApp == "" {
-			return "it may call no other app"
-		}
-		return fmt.Sprintf("%s may call no other app; an admin can change that: slipway apps network open %[1]s --outgoing", caller)
-	case isolation.ByTeam:
-		return fmt.Sprintf("the service belongs to a team, and %s is not in it; list it under allow of the service", caller)
-	case isolation.ByManifest:
-		return fmt.Sprintf("allow in the manifest of the service does not list %s", caller)
-	}
-	return fmt.Sprintf("an admin has closed the %s; list %s under allow of the service, or link it if it is a shared resource",
-		c.Refusal, caller)
+	return fmt.Sprintf("%s may call no other app; an admin can change that: slipway apps network open %[1]s --outgoing",
+		c.FromApp)
 }
 
 // checkClosedLinks refuses variables that would link an app to a closed shared resource which the caller cannot access.

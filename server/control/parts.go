@@ -1,6 +1,8 @@
 package control
 
 import (
+	"context"
+
 	"slipway/server/auth/logins"
 	"slipway/server/builds"
 	"slipway/server/clones"
@@ -31,6 +33,8 @@ type Parts struct {
 	Moves      moves.Runner
 	Logins     logins.Renewer
 	Migrations migrate.Config
+	// CloseApps and WatchRefusals are loops.
+	CloseApps, WatchRefusals func(context.Context) error
 }
 
 // Parts returns the components that are connected to this Server.
@@ -39,6 +43,7 @@ func (s *Server) Parts() Parts {
 	return Parts{
 		Releases: s.releases, Metrics: s.metrics, Troubles: s.troubles,
 		Proposals: s.proposals, Develop: s.develop, SharedEnv: s.sharedEnv, Migrations: s.migrations(),
+		CloseApps: s.closeApps, WatchRefusals: s.watchRefusals,
 		Builds: &builds.Finisher{
 			Store: c.Store, Secrets: s.secrets, Releases: s.releases, Content: s.content,
 			Rand: c.Rand, Now: c.Now, Log: c.Log, Hold: s.proposals.HoldBuild,

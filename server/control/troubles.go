@@ -13,7 +13,7 @@ import (
 // visibleTroubles is Troubles for the caller. A token for some apps does not see the troubles of the rack. What the
 // target of a drain or a channel answers may be secret, so only admins get it.
 func (s *Server) visibleTroubles(ctx context.Context, v *state.View, app api.AppName) ([]api.Trouble, error) {
-	list, err := s.troubles.Find(v, app)
+	list, err := s.troubles.FindFor(v, app, func(other api.AppName) bool { return s.cfg.Callers.Visible(ctx, other) })
 	list = slices.DeleteFunc(list, func(t api.Trouble) bool {
 		return !s.cfg.Callers.Visible(ctx, t.App) || t.Reason == troubles.ReasonTokenExpires && !s.cfg.Callers.IsAdmin(ctx)
 	})

@@ -41,6 +41,7 @@ func (s *Server) FinishUpgrade(ctx context.Context, r *pb.FinishUpgradeRequest) 
 	if err := migrate.Run(ctx, s.migrations()); err != nil {
 		return nil, err
 	}
+	s.awaitClosing(ctx)
 	return document(s.upgrade(s.cfg.Store.View()))
 }
 

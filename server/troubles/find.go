@@ -38,6 +38,12 @@ type Input struct {
 	Capped map[api.ServiceKey]autoscale.Capped
 	// NeedsBucket means that data without a backup bucket is a trouble. It is false in a development rack.
 	NeedsBucket bool
+	// Refusals has the calls to other apps that are refused, by the app that makes them.
+	Refusals map[api.AppName][]Refusal
+	// Visible says which other apps the trouble of an app may name. If it is nil, those are the apps of its team.
+	Visible func(api.AppName) bool
+	// Unsurveyed has the nodes that keep an upgraded rack from closing its apps, each with the reason.
+	Unsurveyed map[api.NodeID]string
 	// Memo saves work, and never changes the result. It may be nil.
 	Memo *Memo
 }
@@ -64,6 +70,8 @@ var ofRack = []func(*search){
 	(*search).pools,
 	(*search).addresses,
 	(*search).upgrade,
+	(*search).closing,
+	(*search).unisolatedNodes,
 	(*search).rackCertificates,
 	(*search).waitingPreviews,
 	(*search).authority,
@@ -104,6 +112,7 @@ var ofApp = []func(*search, *api.App){
 	(*search).drains,
 	(*search).aws,
 	(*search).failingRequests,
+	(*search).refusedCalls,
 	(*search).alerts,
 	(*search).channels,
 }

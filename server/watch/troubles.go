@@ -20,6 +20,9 @@ type memory struct {
 	memo   troubles.Memo
 	drains []troubles.Drain
 	capped map[api.ServiceKey]autoscale.Capped
+	// refusals and unsurveyed are as in troubles.Input.
+	refusals   map[api.AppName][]troubles.Refusal
+	unsurveyed map[api.NodeID]string
 	// found has the troubles of the last search, by key. Records of processes are deleted, and some troubles have no
 	// time in the state, so only this knows how long they have lasted.
 	found map[string]api.Trouble
@@ -32,7 +35,7 @@ func (w *memory) reset(leader time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.leader, w.memo, w.drains, w.found = leader, troubles.Memo{}, nil, nil
-	w.capped = nil
+	w.capped, w.refusals, w.unsurveyed = nil, nil, nil
 }
 
 // NoteCapped stores which services need more copies than their maximum.
@@ -40,6 +43,24 @@ func (wt *Watcher) NoteCapped(capped map[api.ServiceKey]autoscale.Capped) {
 	wt.memory.mu.Lock()
 	defer wt.memory.mu.Unlock()
 	wt.memory.capped = capped
+}
+
+// NoteRefusals stores which calls between apps are being refused.
+func (wt *Watcher) NoteRefusals(all []troubles.Refusal) {
+	byApp := map[api.AppName][]troubles.Refusal{}
+	for _, r := range all {
+		byApp[r.FromApp] = append(byApp[r.FromApp], r)
+	}
+	wt.memory.mu.Lock()
+	defer wt.memory.mu.Unlock()
+	wt.memory.refusals = byApp
+}
+
+// NoteClosing stores which nodes keep an upgraded rack from closing its apps, and why.
+func (wt *Watcher) NoteClosing(unsurveyed map[api.NodeID]string) {
+	wt.memory.mu.Lock()
+	defer wt.memory.mu.Unlock()
+	wt.memory.unsurveyed = unsurveyed
 }
 
 // setDrains stores what the nodes have said about the drains.
@@ -59,6 +80,11 @@ func (wt *Watcher) Files() troubles.Files {
 
 // Find returns what is wrong now with an app, or with everything if app is "". Only the leader knows that.
 func (wt *Watcher) Find(v *state.View, app api.AppName) ([]api.Trouble, error) {
+	return wt.FindFor(v, app, nil)
+}
+
+// FindFor is Find for a reader who can see only some apps; see troubles.Input.Visible.
+func (wt *Watcher) FindFor(v *state.View, app api.AppName, visible func(api.AppName) bool) ([]api.Trouble, error) {
 	in := troubles.Input{Now: wt.cfg.Now(), App: app, Login: troubles.LoginOutage(wt.cfg.Issuers.Outage())}
 	in.Files, in.NeedsBucket = wt.Files(), wt.cfg.NeedsBucket
 	if wt.cfg.Members != nil && app == "" {
@@ -80,7 +106,7 @@ func (wt *Watcher) Find(v *state.View, app api.AppName) ([]api.Trouble, error) {
 	if in.Leader, in.Drains, in.Memo = w.leader, w.drains, &w.memo; in.Leader.IsZero() {
 		in.Leader = in.Now // its term is just beginning
 	}
-	in.Capped = w.capped
+	in.Capped, in.Refusals, in.Unsurveyed, in.Visible = w.capped, w.refusals, w.unsurveyed, visible
 	list := troubles.Find(v, in)
 	w.date(list, app, in.Now)
 	return list, nil

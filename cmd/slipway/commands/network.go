@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -18,11 +19,12 @@ import (
 
 func (s CLI) networkCommand() *cobra.Command {
 	c := s.NewCommand(shell.Command{
-		Use: "network", Short: "Show and restrict traffic between apps",
-		Long: "Show which services are closed to other apps, and which services have called\n" +
-			"other apps in the last 90 days. You also see the lines to add to your manifests\n" +
-			"so that those calls keep working after you close the apps. Pass -a to show only\n" +
-			"one app.\n\n" +
+		Use: "network", Short: "Show and control the calls between apps",
+		Long: "Show which apps may call which services, and which services have called other\n" +
+			"apps in the last 90 days. Pass -a to show only one app.\n\n" +
+			"An allowance lets an app call every port of a service although no manifest says\n" +
+			"so. It comes from an upgrade or from an admin, and is listed with the manifest\n" +
+			"line that replaces it.\n\n" +
 			"PASSED and REFUSED count both connections and requests that go through the\n" +
 			"routers.",
 		Example: "  slipway apps network\n  slipway apps network -a shop --json",
@@ -30,37 +32,56 @@ func (s CLI) networkCommand() *cobra.Command {
 	})
 	c.AddCommand(
 		s.closeCommand(true, shell.Command{
-			Use: "close [APP...]", Short: "Block calls from other apps, for some apps or the whole rack",
-			Long: "Close the apps that you list, or all apps with --all. Their services then\n" +
-				"accept calls only from the apps listed under `allow` in the manifest, and open\n" +
-				"connections from other apps are cut. Apps that link a shared resource can still\n" +
-				"reach it.\n\n" +
+			Use: "close APP[/SERVICE]...", Short: "Block calls from other apps, or remove one allowance",
+			Long: "Close the apps that you list. They lose their allowances, and even their\n" +
+				"declared ports accept calls only from the apps listed under `allow` in the\n" +
+				"manifest. Open connections from other apps are cut. Apps that link a shared\n" +
+				"resource can still reach it.\n\n" +
+				"With --from, remove only that app's allowance for the services that you list.\n\n" +
 				"The command exits when every node is enforcing the change.",
-			Example: "  slipway apps network close billing\n  slipway apps network close --all\n" +
+			Example: "  slipway apps network close billing\n  slipway apps network close billing/worker --from shop\n" +
 				"  slipway apps network close shop-test --outgoing",
 		}),
 		s.closeCommand(false, shell.Command{
-			Use: "open [APP...]", Short: "Reopen apps, or the rack, after an admin closed them",
-			Long: "Undo `slipway apps network close`. A service that has an `allow` list stays\n" +
-				"closed, and every app stays closed while the whole rack is closed. --all reopens\n" +
-				"the rack, but not the apps that were closed individually.",
-			Example: "  slipway apps network open billing\n  slipway apps network open shop-test --outgoing",
+			Use: "open APP[/SERVICE]...", Short: "Let one app call a service, or undo close",
+			Long: "With --from, give that app an allowance for the services that you list. It can\n" +
+				"then call all their ports, until their manifest has an `allow` list for them.\n\n" +
+				"Without --from, undo `slipway apps network close`: the app's team can call its\n" +
+				"declared ports again. Its allowances do not come back.",
+			Example: "  slipway apps network open billing/worker --from shop\n  slipway apps network open billing\n" +
+				"  slipway apps network open shop-test --outgoing",
 		}))
 	return c
 }
 
+// networkChange is what the flags of close and open say.
+type networkChange struct {
+	closed, all, outgoing bool
+	from                  string
+}
+
+func (n *networkChange) check(_ context.Context, args []string) error {
+	if n.all == (len(args) > 0) || n.all && (n.outgoing || n.from != "") {
+		return shell.Usage("name some apps, or some services with --from")
+	}
+	for _, arg := range args {
+		if strings.Contains(arg, "/") != (n.from != "") || n.from != "" && n.outgoing {
+			return shell.Usage("write either APP, or APP/SERVICE with --from CALLER")
+		}
+	}
+	return nil
+}
+
 // closeCommand completes the command that closes, or the one that opens.
 func (s CLI) closeCommand(closed bool, command shell.Command) *cobra.Command {
-	var all, outgoing bool
-	command.Names, command.Args = shell.AppNames, cobra.ArbitraryArgs
-	command.Check = func(_ context.Context, args []string) error {
-		if all == (len(args) > 0) || all && outgoing {
-			return shell.Usage("name some apps, or write only --all")
-		}
-		return nil
-	}
+	change := &networkChange{closed: closed}
+	command.Names, command.Args, command.Check = shell.AppNames, cobra.ArbitraryArgs, change.check
 	command.Run = s.OnRack(func(ctx context.Context, c shell.Call) error {
-		if err := s.closeNetwork(ctx, c.Rack, c.Args, outgoing, closed); err != nil {
+		apply := s.closeNetwork
+		if change.from != "" {
+			apply = s.setAllowances
+		}
+		if err := apply(ctx, c.Rack, c.Args, change); err != nil {
 			return err
 		}
 		var n api.Network
@@ -70,22 +91,43 @@ func (s CLI) closeCommand(closed bool, command shell.Command) *cobra.Command {
 		}); err != nil {
 			return err
 		}
-		s.noteClosed(&n, c.Args, outgoing, closed)
+		s.noteClosed(&n, c.Args, change.outgoing, closed)
 		return s.Print(n, shell.Nothing)
 	})
 	c := s.NewCommand(command)
-	c.Flags().BoolVar(&all, "all", false, "apply to the whole rack, including apps created later")
-	c.Flags().BoolVar(&outgoing, "outgoing", false, "apply to the apps' outgoing calls instead of their incoming calls")
+	c.Flags().StringVar(&change.from, "from", "", "app whose allowance to change")
+	c.Flags().BoolVar(&change.outgoing, "outgoing", false,
+		"apply to the apps' outgoing calls instead of their incoming calls")
+	c.Flags().BoolVar(&change.all, "all", false, "apply to the whole rack, including apps created later")
+	c.Flags().Lookup("all").Hidden = true // from before apps were closed by default
 	return c
 }
 
+// setAllowances adds or removes the allowances of one app for some services, each written as APP/SERVICE.
+func (s CLI) setAllowances(ctx context.Context, rack *client.Client, services []string, change *networkChange) error {
+	verb := "Opening %s to %s"
+	if change.closed {
+		verb = "Closing %s to %s"
+	}
+	for _, name := range services {
+		app, service, _ := strings.Cut(name, "/")
+		allowance := api.Allowance{From: api.AppName(change.from), Service: api.ServiceName(service)}
+		if err := s.Step(fmt.Sprintf(verb, name, change.from), func() (string, error) {
+			return "", rack.SetAllowance(ctx, api.AppName(app), allowance, !change.closed)
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // closeNetwork closes or opens some apps; without any, the rack.
-func (s CLI) closeNetwork(ctx context.Context, rack *client.Client, apps []string, outgoing, closed bool) error {
-	verb, change := "Opening ", rack.CloseApp
+func (s CLI) closeNetwork(ctx context.Context, rack *client.Client, apps []string, n *networkChange) error {
+	verb, change, closed := "Opening ", rack.CloseApp, n.closed
 	if closed {
 		verb = "Closing "
 	}
-	if outgoing {
+	if n.outgoing {
 		verb, change = verb+"the outgoing calls of ", rack.ConfineApp
 	}
 	if len(apps) == 0 {
@@ -163,31 +205,43 @@ func (s CLI) showNetwork(ctx context.Context, c shell.Call) error {
 		if err := s.printCalls(n.Calls); err != nil || len(n.Needed) == 0 {
 			return err
 		}
-		return s.Println("\nSo that these calls go on when their apps are closed, add to the manifests:\n" +
-			neededText(n.Needed))
+		return s.Println("\nTo replace the allowances, add to the manifests:\n" + neededText(n.Needed))
 	})
 }
 
 func (s CLI) printRules(n *api.Network) error {
-	text := "Apps can call each other, unless they are closed."
+	text := "An app can call the declared ports of its team's apps, and the services that allow it."
 	if n.Closed {
 		text = "The rack is closed: apps can call only the services that allow them."
+	} else if !n.ClosedByDefault {
+		text = "Until the rack's upgrade is complete, apps can call each other unless they are closed."
 	}
 	if len(n.Confined) > 0 {
 		text += "\nThese can call no other app: " + appList(n.Confined, 0)
 	}
-	if err := s.Println(text + "\n"); err != nil || len(n.Rules) == 0 {
+	if err := s.Println(text + "\n"); err != nil {
 		return err
 	}
-	var rows [][]string
+	var rules, allowances [][]string
 	for _, r := range n.Rules {
-		allowed := appList(slices.Concat(r.Allow, r.Linked), r.Hidden)
-		if allowed == "" {
-			allowed = "no other app"
-		}
-		rows = append(rows, []string{caller(r.App, r.Service), r.By, allowed})
+		allowed := cmp.Or(appList(slices.Concat(r.Allow, r.Linked), r.Hidden), "no other app")
+		rules = append(rules, []string{caller(r.App, r.Service), r.By, allowed})
 	}
-	if err := s.Table([]string{"SERVICE", "CLOSED BY", "ALLOWS"}, rows); err != nil {
+	for _, r := range n.Allowances {
+		allowances = append(allowances, []string{caller(r.App, r.Service), appList(r.Allow, r.Hidden)})
+	}
+	if err := s.printSection([]string{"SERVICE", "CLOSED BY", "ALLOWS"}, rules); err != nil {
+		return err
+	}
+	return s.printSection([]string{"SERVICE", "ALLOWANCE FOR"}, allowances)
+}
+
+// printSection prints a table and an empty line, or nothing if there are no rows.
+func (s CLI) printSection(head []string, rows [][]string) error {
+	if len(rows) == 0 {
+		return nil
+	}
+	if err := s.Table(head, rows); err != nil {
 		return err
 	}
 	return s.Println("")
@@ -231,10 +285,7 @@ func appList(apps []api.AppName, hidden int) string {
 func neededText(rules []api.AllowRule) string {
 	sections := map[api.AppName]map[string]string{}
 	for _, r := range rules {
-		section, name := "services", string(r.Service)
-		if r.Service.Resource().Service() == r.Service {
-			section, name = "resources", string(r.Service.Resource())
-		}
+		section, name := r.Service.InManifest()
 		line := fmt.Sprintf("  %s:\n    allow: [%s]", name, appList(r.Allow, 0))
 		if r.Hidden > 0 {
 			line += " # and " + appList(nil, r.Hidden) + "; ask an admin"

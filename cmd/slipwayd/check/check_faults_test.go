@@ -131,7 +131,8 @@ func networkFaults() []fault {
 			fails(hostprobe.Inbound)(f)
 			f.chains = append(f.chains, chainFact{family: "ip", table: "filter", name: "OUTPUT", hook: "output", policy: "drop", ufw: true})
 		}, "firewall", "ip filter OUTPUT", statusFailed, "connect to its processes", "ufw allow out on slw+"},
-		{"no br_netfilter", roleAgent, func(f *facts) { f.noBridgeFilter = true }, "kernel", "br_netfilter", statusWarning, "cannot be isolated", "modprobe br_netfilter"},
+		{"no br_netfilter", roleAgent, func(f *facts) { f.noBridgeFilter = true }, "kernel", "br_netfilter", statusFailed, "cannot keep apps apart", "modprobe br_netfilter"},
+		{"no br_netfilter for development", roleDev, func(f *facts) { f.noBridgeFilter = true }, "kernel", "br_netfilter", statusWarning, "can reach each other", "modprobe br_netfilter"},
 		{"own rules", roleAgent, forwardDrops(chainFact{family: "inet", table: "site", name: "fw"}), "firewall", "inet site fw", statusFailed, "drops", `insert rule inet site fw iifname slw* accept`},
 		{"input", roleServer, func(f *facts) {
 			f.chains = append(f.chains, chainFact{family: "inet", table: "filter", name: "input", hook: "input", policy: "drop"})

@@ -30,9 +30,11 @@ var hooks = map[hostprobe.Step]string{
 // firewall reports what became of the packets of the probe. The rules are read to explain a failure, and to warn about
 // traffic from other machines, which this one cannot send.
 func (out *findings) firewall(o *checkOptions, f *facts) {
-	if f.noBridgeFilter && o.role.hasNode() {
-		out.warn("kernel", "br_netfilter", fmt.Sprintf(persistModules, "br_netfilter"),
-			"not found; while this node is in the rack, apps cannot be isolated from each other")
+	switch fix := fmt.Sprintf(persistModules, "br_netfilter"); {
+	case f.noBridgeFilter && o.role == roleAgent:
+		out.fail("kernel", "br_netfilter", fix, "not found; a rack refuses a new node that cannot keep apps apart")
+	case f.noBridgeFilter && o.role == roleDev:
+		out.warn("kernel", "br_netfilter", fix, "not found; apps can reach each other here, and will not on a real rack")
 	}
 	before := len(*out)
 	blamed := map[chainFact]bool{}
