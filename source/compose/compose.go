@@ -218,11 +218,11 @@ func (c *converter) convert(model map[string]any) {
 	c.noteProfiles()
 	c.findBases()
 	c.nameServices()
-	c.unpublishIsolated()
 	c.inheritVolumes()
 	c.readEnvFiles()
 	c.readSecrets()
 	c.findDatabases()
+	c.unpublishIsolated()
 	c.checkKeys(model)
 	c.findPaths()
 	for _, s := range c.services {

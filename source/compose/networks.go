@@ -64,7 +64,7 @@ func (c *converter) isolated(s types.ServiceConfig) bool {
 // is public already, only its owner knows whether it should stay so.
 func (c *converter) unpublishIsolated() {
 	for i, s := range c.services {
-		if !c.isolated(s) || len(s.Ports) == 0 {
+		if !c.isolated(s) || len(s.Ports) == 0 || c.databases[s.Name] != nil {
 			continue
 		}
 		c.services[i].Ports = nil
