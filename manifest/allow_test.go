@@ -45,3 +45,20 @@ func TestAllowThatCouldBeMisreadIsRefused(t *testing.T) {
 		t.Errorf("a resource that runs elsewhere: %v, %+v", err, m)
 	}
 }
+
+func TestNetworksOfAResource(t *testing.T) {
+	t.Parallel()
+	const text = `resources: {c: {type: redis, networks: [b, a], isolated: true}}
+services: {a: {resources: [c], isolated: true}}`
+	m, err := manifest.Load(text, manifest.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if s := m.Resources[0].Service.Spec; fmt.Sprint(s.Networks, s.Isolated) != "[a b] true" {
+		t.Errorf("networks %v, isolated %v", s.Networks, s.Isolated)
+	}
+	_, err = manifest.Load(text, manifest.Options{Env: map[string]string{"C_URL": "redis://elsewhere.example"}})
+	if err == nil || !strings.Contains(err.Error(), "service a is isolated, so it cannot reach resource c") {
+		t.Errorf("with a resource that runs elsewhere: %v", err)
+	}
+}

@@ -57,6 +57,8 @@ var proofs = map[string]string{
 	"lifecycle.postStart":                                           "e2e/rack/files_test.go copiesArePrepared",
 	"lifecycle.preStop":                                             "e2e/rack/files_test.go copiesArePrepared",
 	"resources.NAME.aliases":                                        "e2e/rack/values_test.go TestDescribedDatabases",
+	"resources.NAME.isolated":                                       "manifest/allow_test.go",
+	"resources.NAME.networks":                                       "manifest/allow_test.go",
 	"resources.NAME.allow":                                          "manifest/allow_test.go",
 	"resources.NAME.arguments":                                      "e2e/rack/values_test.go TestDescribedDatabases",
 	"resources.NAME.configMounts[].dir":                             "e2e/rack/values_test.go TestDescribedDatabases",
