@@ -27,7 +27,8 @@ import (
 // region returns the manifest of an app whose processes are the databases and caches of the simulated AWS. Databases
 // take encrypted connections, as those of RDS do, and sessions takes no others.
 func region(certificate string) string {
-	const tls = "configMounts: [{id: tls, dir: /tls, filename: pem}]"
+	const allow = "allow: [shop, books]"
+	const tls = allow + ", configMounts: [{id: tls, dir: /tls, filename: pem}]"
 	const database = `{image: 'postgres:15', environment: [POSTGRES_PASSWORD=master], scale: {cpu: 20, memory: 128}, ` + tls + `,
     command: "sh -c 'cp /tls/pem /tmp && chown postgres /tmp/pem && chmod 600 /tmp/pem && exec docker-entrypoint.sh postgres
       -c ssl=on -c ssl_cert_file=/tmp/pem -c ssl_key_file=/tmp/pem'"}`
@@ -39,12 +40,12 @@ func region(certificate string) string {
     environment: [MARIADB_ROOT_PASSWORD=master, MARIADB_DATABASE=master, MARIADB_USER=master, MARIADB_PASSWORD=master],
     command: "sh -c 'cp /tls/pem /tmp && chown mysql /tmp/pem && exec docker-entrypoint.sh mariadbd --log-bin
       --character-set-server=utf8mb4 --ssl-cert=/tmp/pem --ssl-key=/tmp/pem'"}
-  cache: {image: 'redis:7', scale: {cpu: 20, memory: 32}}
+  cache: {image: 'redis:7', scale: {cpu: 20, memory: 32}, %s}
   sessions: {image: 'redis:7', scale: {cpu: 20, memory: 32}, %s,
     command: redis-server --port 0 --tls-port 6379 --tls-cert-file /tls/pem --tls-key-file /tls/pem --tls-auth-clients no}
 configs:
   - {id: tls, value: %q}
-`, database, tls, tls, certificate)
+`, database, tls, allow, tls, certificate)
 }
 
 // unsigned returns a certificate that no authority has signed, and its key.
