@@ -23,15 +23,15 @@ var _ containers.Networks = processNetworks{}
 
 // Add returns the network of a process and its address. It creates the network if necessary.
 func (l processNetworks) Add(ctx context.Context, a *api.Assignment) (runtime.Network, string, error) {
-	var ports []api.HostPort
+	var ports network.HostPorts
 	if a.Grant != nil {
-		ports = a.Grant.HostPorts
+		ports = network.HostPorts{Ports: a.Grant.HostPorts, Access: a.Spec.HostPortAccess}
 	}
 	users, err := l.node.users.RangeOf(a)
 	if err != nil {
 		return runtime.Network{}, "", err
 	}
-	e, err := l.net.AddFor(ctx, a.Process, addressOwner(a), users, ports...)
+	e, err := l.net.AddFor(ctx, a.Process, addressOwner(a), users, ports)
 	if err != nil {
 		return runtime.Network{}, "", err
 	}

@@ -77,6 +77,17 @@ type HostPort struct {
 // Name returns the name of the node's port: "host port 8080/tcp".
 func (p HostPort) Name() string { return fmt.Sprintf("host port %d/%s", p.Host, p.Protocol) }
 
+// PortAccess says who may connect to the host ports that lead to one port of a process.
+type PortAccess struct {
+	Port      int      `json:"port,omitempty" since:"16"` // of the process
+	Protocol  Protocol `json:"protocol,omitempty" since:"16"`
+	Whitelist []string `json:"whitelist,omitempty" since:"16"` // CIDRs; empty allows all
+	Denylist  []string `json:"denylist,omitempty" since:"16"`  // refused even if Whitelist allows them
+}
+
+// Covers reports whether the entry applies to a host port.
+func (a PortAccess) Covers(p HostPort) bool { return a.Port == p.Port && a.Protocol == p.Protocol }
+
 // Grant is the host ports and devices that a process has for itself.
 type Grant struct {
 	HostPorts []HostPort `json:"host_ports,omitempty"` // Host is never 0

@@ -135,6 +135,8 @@ type ServiceSpec struct {
 	Devices []DeviceAsk `json:"devices,omitempty"`
 	// HostPorts are ports of the node that are mapped to ports of each copy.
 	HostPorts []HostPort `json:"host_ports,omitempty"`
+	// HostPortAccess restricts who may connect to host ports. A port without an entry is open to all.
+	HostPortAccess []PortAccess `json:"host_port_access,omitempty" since:"16"`
 
 	Pool        PoolName     `json:"pool,omitempty"` // "" is the default pool
 	Constraints []Constraint `json:"constraints,omitempty"`

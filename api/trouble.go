@@ -17,7 +17,7 @@ const (
 	TroubleDisk        TroubleKind = "disk"
 	TroubleVolume      TroubleKind = "volume"
 	TroubleFiles       TroubleKind = "files"   // outside of volumes; its object is the service
-	TroublePort        TroubleKind = "port"    // its object is the service
+	TroublePort        TroubleKind = "port"    // its object is the service, or APP/protection
 	TroubleBackup      TroubleKind = "backup"  // its object is the resource
 	TroubleArchive     TroubleKind = "archive" // its object is the resource
 	TroubleCertificate TroubleKind = "certificate"

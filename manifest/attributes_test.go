@@ -331,7 +331,7 @@ func TestEveryKeyIsSuggested(t *testing.T) {
 			}
 			found := &tree.Report{}
 			root, _ := tree.Parse(text, nil, found)
-			grammar.Check(root, found)
+			grammar.Check(root, "", found)
 			_, warnings, _ := found.Found()
 			if !slices.ContainsFunc(warnings, func(w tree.Finding) bool {
 				return w.Line == line && (strings.Contains(w.Message, "did you mean "+tree.Quote(key)) || strings.Contains(w.Message, "it belongs under"))

@@ -15,12 +15,13 @@ type Balancer struct {
 	Name      string          `json:"name"`
 	Service   api.ServiceName `json:"service"`
 	Ports     []BalancerPort  `json:"ports"`
-	Whitelist []string        `json:"whitelist,omitempty"` // CIDRs; empty allows all
+	Whitelist []string        `json:"whitelist,omitempty"` // CIDRs; if empty, those of the service
 	TLS       bool            `json:"tls,omitempty"`       // routers terminate TLS
 	Timeout   time.Duration   `json:"timeout,omitempty"`   // without data; 0 for the default of the protocol
 	Proxy     api.ProxyUse    `json:"proxy_protocol,omitempty"`
 
-	node *tree.Node
+	node    *tree.Node
+	ownList bool // the manifest says for the balancer itself who may connect
 }
 
 // BalancerPort is one port of a balancer.
@@ -50,6 +51,7 @@ func (l *loader) balancer(f tree.Field) Balancer {
 		})
 	}
 	b.Whitelist = l.services.Networks("balancer "+tree.Short(f.Name), n, "whitelist")
+	b.ownList = stated(n.Child("whitelist"))
 	return b
 }
 
@@ -91,7 +93,7 @@ func (l *loader) balance(m *Manifest) {
 			}
 			one := api.Balancer{
 				Name: b.Name, Port: p.Listen, Protocol: api.Protocol(p.Protocol), Target: p.Target, TLS: b.TLS,
-				Whitelist: b.Whitelist, Idle: b.Timeout, Proxy: b.Proxy,
+				Whitelist: inherited(b.Whitelist, s), Idle: b.Timeout, Proxy: b.Proxy,
 			}
 			claim := api.PortClaim{Port: one.Port, Protocol: one.Protocol, Balancer: one.Name}
 			if other, taken := claim.Conflict(api.PortClaims(m.Specs())); taken && other.Balancer != b.Name {
@@ -102,6 +104,10 @@ func (l *loader) balance(m *Manifest) {
 			if s.Spec.Scale.Idle > 0 {
 				l.Problem(b.node, "balancer %s: service %s may have no copy, and a connection starts none", tree.Short(b.Name),
 					b.Service).Hint("write a minimum of 1")
+			}
+			if !b.ownList && skipsLogin(s, one.Protocol, one.Target) {
+				l.Exposure(b.node, "balancer %s reaches service %s without its login", tree.Short(b.Name), b.Service).
+					Hint("remove the balancer, or give it a whitelist of the addresses that need no login")
 			}
 			l.probeBalancer(s, one)
 		}

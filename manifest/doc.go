@@ -42,7 +42,9 @@
 //     command itself runs a shell, as in sh -c "…", that shell expands the variables of its script.
 //   - Scalars are text as written: `version: 9.10` is "9.10" and `image: y` is "y", where YAML 1.1 reads "9.1" and
 //     "true". A warning reports such differences.
-//   - Unknown keys cause warnings, duplicate keys are errors.
+//   - Duplicate keys are errors. An unknown key refuses a new build in slipway.yml. In convox.yml it does so only if it
+//     would protect a service or keep data, and so does an annotation that restricts access and cannot be converted.
+//   - A balancer or a host port without a whitelist has that of its service.
 //   - An explicit 0 counts, where Convox treats 0 as not set. Where 0 makes no sense, such as a probe every 0
 //     seconds, it is treated as in Convox.
 //   - A singleton has one copy. In Convox, `singleton` only means that the old copy stops before the new one

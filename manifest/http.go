@@ -45,25 +45,15 @@ func (l *loader) http(s *Service, n *tree.Node) {
 	}
 	spec.HTTP.Concurrency, _ = grammar.ParseConcurrency(n.Get("concurrency").String("auto"))
 	spec.HTTP.Open = l.openPaths(spec, n.Get("open"))
-	l.checkLoginKeys(spec, n)
+	l.checkEmptyLogins(spec, n)
 }
 
-// checkDenylist reports a denylist that would keep nobody out.
-func (l *loader) checkDenylist(spec *api.ServiceSpec, n *tree.Node) {
-	if len(spec.Denylist) > 0 && !spec.Routed() {
-		l.Warn(n, "service %s: denylist has no effect, because the router sends no HTTP requests to the service",
-			spec.Name)
-	}
-}
-
-// checkLoginKeys refuses a forwardAuth that is empty or misspelled. Other such keys are only a warning, but this one
-// would leave the service open to everybody.
-func (l *loader) checkLoginKeys(spec *api.ServiceSpec, n *tree.Node) {
-	for _, f := range n.Entries() {
-		meant := strings.EqualFold(strings.NewReplacer("_", "", "-", "").Replace(f.Name), "forwardAuth")
-		if meant && spec.HTTP.ForwardAuth == nil {
-			l.Problem(f.Value, "service %s: http.%s would leave the service without a login", spec.Name, f.Name).
-				Hint("write forwardAuth: with a URL, or remove the key")
+// checkEmptyLogins refuses a key for a login that has no value, as when the lines below it lack their indentation.
+func (l *loader) checkEmptyLogins(spec *api.ServiceSpec, n *tree.Node) {
+	for _, key := range []string{"auth", "forwardAuth"} {
+		if at := n.Child(key); at.Is(tree.Nothing) && (!at.Vars || key == "auth") {
+			l.Exposure(at, "service %s: http.%s is empty, which would leave the service without a login", spec.Name, key).
+				Hint("give it a value, or remove the key")
 		}
 	}
 }
@@ -104,7 +94,7 @@ func (l *loader) logins(s *Service, n *tree.Node) (logins []api.Login) {
 		if name, ok := f.Value.Reference(); ok {
 			login.Variable = name
 		}
-		_, set := l.env[login.Variable]
+		password, set := l.env[login.Variable]
 		hash, affordable := values.PasswordHash(login.Variable)
 		switch {
 		case f.Name == "" || strings.Contains(f.Name, ":") || values.HasControl(f.Name):
@@ -119,8 +109,9 @@ func (l *loader) logins(s *Service, n *tree.Node) (logins []api.Login) {
 			l.Problem(f.Value, "service %s: the password of %s must not be in the manifest", s.Spec.Name, tree.Quote(f.Name)).
 				Hint("store it with slipway env set WEB_PASSWORD=..., and write WEB_PASSWORD here, or write its bcrypt hash")
 		case !set && s.Env[login.Variable] != "":
-			l.Warn(f.Value, "service %s: the password of %s is the default of %s, which all know who can read the manifest; "+
-				"replace it with slipway env set %[3]s=...", s.Spec.Name, tree.Quote(f.Name), login.Variable)
+			l.checkDefaultPassword(s, f, login.Variable)
+		case set && password == "":
+			l.needsValue(f.Value, login.Variable, "service %s: the password of %s is empty", s.Spec.Name, tree.Quote(f.Name))
 		case !set:
 			s.missing = append(s.missing, EnvEntry{Name: login.Variable, Required: true, node: f.Value})
 		}
@@ -135,4 +126,23 @@ func (l *loader) logins(s *Service, n *tree.Node) (logins []api.Login) {
 			loginsMax).Hint("let the app check passwords itself")
 	}
 	return logins
+}
+
+// checkDefaultPassword refuses a password that every reader of the manifest knows. A default may still be a hash, or
+// come from other variables.
+func (l *loader) checkDefaultPassword(s *Service, user tree.Field, variable string) {
+	password, written := s.Env[variable], []string{tree.Source(s.node.Get("variables", variable))}
+	for _, e := range s.Declared {
+		if e.Name == variable {
+			written = append(written, e.Source)
+		}
+	}
+	published := slices.ContainsFunc(written, func(source string) bool {
+		text, _ := tree.NewTemplate(source).Expand(func(string, bool) (string, bool) { return "", false })
+		return text == password
+	})
+	if hash, _ := values.PasswordHash(password); published && !hash {
+		l.needsValue(user.Value, variable, "service %s: the password of %s is the default of %s, which every reader of "+
+			"the manifest knows", s.Spec.Name, tree.Quote(user.Name), variable)
+	}
 }

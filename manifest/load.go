@@ -13,6 +13,9 @@ import (
 
 // Options are the inputs of Load besides the text.
 type Options struct {
+	// File is the name of the manifest. In slipway.yml, every unknown key refuses a new build. In convox.yml, only one
+	// that protects or keeps something does. Under another name, the keys of the manifest decide which of the two it is.
+	File string
 	// Env is the environment of the release. It provides the values of ${NAME} and of declared variables.
 	Env map[string]string
 	// SkipRequired makes missing required variables a warning, and lists them in Manifest.Missing.
@@ -55,8 +58,11 @@ type Options struct {
 	KeptDefaults map[api.ServiceName]string
 }
 
+// ConvoxFile is the name of the manifest that Convox reads.
+const ConvoxFile = "convox.yml"
+
 // FileNames returns the names of manifest files, in the order of precedence.
-func FileNames() []string { return []string{"slipway.yml", "convox.yml"} }
+func FileNames() []string { return []string{"slipway.yml", ConvoxFile} }
 
 // Load parses a manifest. The error is a *Problems that lists everything that is wrong. The same text and options
 // always give the same result.
@@ -65,7 +71,7 @@ func Load(text string, o Options) (*Manifest, error) {
 	root, vars := l.parse(text)
 	l.checkEnvironment()
 
-	dialect, evidence := grammar.Check(root, l.Report)
+	dialect, evidence := grammar.Check(root, o.File, l.Report)
 	m := &Manifest{Dialect: Dialect(dialect), Evidence: Evidence(evidence)}
 
 	l.services = &service.Loader{Report: l.Report, Dialect: dialect, AllowPrivileged: o.AllowPrivileged}
@@ -80,6 +86,7 @@ func Load(text string, o Options) (*Manifest, error) {
 	for _, w := range warnings {
 		m.Warnings = append(m.Warnings, Warning(problemOf(w)))
 	}
+	m.exposures = exposuresOf(warnings)
 	m.NotActing, m.platforms, m.instead = l.Ineffective()
 	m.volumeNotes, m.refusals = l.mounts.Notes, l.mounts.Refusals
 	m.undurable, m.unaddressed = l.undurable, l.values.unaddressed
@@ -98,6 +105,7 @@ func Load(text string, o Options) (*Manifest, error) {
 // read converts the checked tree into typed values.
 func (l *loader) read(m *Manifest, root *tree.Node) {
 	l.values = newVariables(m, root)
+	l.checkProtectiveVariables(root)
 	m.Generate = l.generate(root.Get("generate"))
 	m.Environment = l.entries(root.Get("environment"))
 	m.Labels = l.labels(root.Get("labels"))

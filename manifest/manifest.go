@@ -49,6 +49,7 @@ type Manifest struct {
 
 	volumeNotes []string           // what may surprise about valid volumes
 	refusals    []tree.Finding     // see CheckStorage
+	exposures   []Exposure         // see Exposures
 	undurable   []Problem          // see CheckDurable
 	unaddressed map[string]Problem // by variable; see CheckAddresses
 

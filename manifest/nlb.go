@@ -63,6 +63,7 @@ func (l *loader) checkNLB(m *Manifest) {
 			m.Balancers = append(m.Balancers, Balancer{
 				Name: string(s.Spec.Name) + "-" + strconv.Itoa(e.port), Service: s.Spec.Name, TLS: e.protocol == "tls",
 				Ports: []BalancerPort{{e.port, e.target, api.SchemeTCP}}, Whitelist: e.allowed, node: n,
+				ownList: len(e.allowed) > 0 || stated(n.Child("allow_cidr")),
 			})
 		}
 	}

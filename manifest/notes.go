@@ -41,7 +41,7 @@ func (m *Manifest) Lost() (notes []string) {
 	return notes
 }
 
-// CheckSlips returns a *Problems if the manifest has mistakes that leave its meaning open, such as the key "intenal".
+// CheckSlips returns a *Problems if the manifest has mistakes that leave its meaning open, such as an unknown key.
 // Load only warns of them, so that the releases which have one go on. A new build is refused.
 func (m *Manifest) CheckSlips() error {
 	slips := &Problems{}

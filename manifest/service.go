@@ -40,8 +40,7 @@ func (l *loader) service(f tree.Field, m *Manifest) Service {
 	l.links(&s, n, m)
 	l.files(&s, n, m)
 	l.http(&s, n.Get("http")) // after environment: both note missing variables
-	l.checkDenylist(&s.Spec, n.Get("denylist"))
-	l.lifecycle(&s, n, m) // after files: an init container also gets the secrets
+	l.lifecycle(&s, n, m)     // after files: an init container also gets the secrets
 	l.container(&s, n)
 	l.allowances(&s.Spec.Security, n.Get("securityContext"))
 	l.hostUsers(&s.Spec, n.Get("disableHostUsers")) // after all that it may not go with

@@ -23,6 +23,7 @@ func (l *loader) validate(m *Manifest) {
 		l.checkService(m, &m.Services[i])
 		l.checkForwardAuth(m, &m.Services[i])
 	}
+	l.annotations(m) // after checkForwardAuth: what it converts must not keep an existing release from loading
 	l.checkNLB(m)
 	for _, t := range m.Timers {
 		if t.Service != "" && m.service(t.Service) == nil {
@@ -34,6 +35,7 @@ func (l *loader) validate(m *Manifest) {
 	l.checkDomains(m)
 	l.checkPaths(m)
 	l.balance(m)
+	l.restrictHostPorts(m)
 	l.checkRedirects(m)
 }
 

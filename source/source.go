@@ -76,7 +76,10 @@ func (m ManifestFile) Check() error {
 	if m.Compose == nil && strings.Contains(m.Text, "${") && utf8.ValidString(m.Text) {
 		return nil
 	}
-	o := manifest.Options{Env: m.env(), SkipRequired: true, AllowPrivileged: true}
+	o := manifest.Options{File: m.Name, Env: m.env(), SkipRequired: true, AllowPrivileged: true}
+	if m.Held != nil { // the rack knows which keys it has accepted before
+		o.File = manifest.ConvoxFile
+	}
 	loaded, err := manifest.Load(m.Text, o)
 	if err == nil {
 		err = loaded.CheckSlips()

@@ -56,7 +56,7 @@ func (l link) addr() netip.AddrPort { return l.listener.Addr().(*net.TCPAddr).Ad
 // open creates the networks of the container and of the process that it calls.
 func (n *Network) open(ctx context.Context, users userns.Range) (link, error) {
 	ownID, peerID := Endpoints(n.Network)
-	own, err := n.AddFor(ctx, ownID, api.ServiceKey{}, users)
+	own, err := n.AddFor(ctx, ownID, api.ServiceKey{}, users, network.HostPorts{})
 	if err != nil {
 		return link{}, err
 	}

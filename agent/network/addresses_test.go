@@ -97,7 +97,10 @@ func TestANodeRebootsWithoutServers(t *testing.T) {
 	h.cfg.StateDir = t.TempDir()
 	newMesh(t, hosts).enter(starting, on)
 	add := func(id api.ProcessID, app api.AppName) (e Endpoint) {
-		h.do(func() (err error) { e, err = h.AddFor(t.Context(), id, api.ServiceKey{App: app}, 0); return err })
+		h.do(func() (err error) {
+			e, err = h.AddFor(t.Context(), id, api.ServiceKey{App: app}, 0, HostPorts{})
+			return err
+		})
 		return e
 	}
 	ended, kept := add("pended", "shop"), add("pkept", "shop")

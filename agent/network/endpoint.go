@@ -24,13 +24,13 @@ import (
 // Add creates the network of a process, or returns the existing one, and publishes ports of the node to it. On an
 // error, it removes everything again.
 func (n *Network) Add(ctx context.Context, id api.ProcessID, ports ...api.HostPort) (Endpoint, error) {
-	return n.AddFor(ctx, id, api.ServiceKey{}, 0, ports...)
+	return n.AddFor(ctx, id, api.ServiceKey{}, 0, HostPorts{Ports: ports})
 }
 
 // AddFor is Add for a copy of a service, or for a process with a user namespace; either may be the zero value. A copy
 // gets the address that it last had, also after a reboot. A new user namespace with those IDs owns the network.
 func (n *Network) AddFor(
-	ctx context.Context, id api.ProcessID, service api.ServiceKey, users userns.Range, ports ...api.HostPort,
+	ctx context.Context, id api.ProcessID, service api.ServiceKey, users userns.Range, ports HostPorts,
 ) (Endpoint, error) {
 	e, err := n.addAndPublish(ctx, applicant{id, service}, users, ports)
 	if err == nil && service != (api.ServiceKey{}) {
@@ -40,7 +40,7 @@ func (n *Network) AddFor(
 }
 
 func (n *Network) addAndPublish(
-	ctx context.Context, who applicant, users userns.Range, ports []api.HostPort,
+	ctx context.Context, who applicant, users userns.Range, ports HostPorts,
 ) (Endpoint, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

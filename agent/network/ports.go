@@ -22,8 +22,14 @@ import (
 // published has the ports of the node that lead to one process. Each process has a file with them, next to the
 // namespaces, so that a restarted agent writes the same rules.
 type published struct {
-	Addr  netip.Addr     `json:"addr"`
-	Ports []api.HostPort `json:"ports"`
+	Addr netip.Addr `json:"addr"`
+	HostPorts
+}
+
+// HostPorts are the ports of the node that lead to a process, and who may connect to them.
+type HostPorts struct {
+	Ports  []api.HostPort   `json:"ports"`
+	Access []api.PortAccess `json:"access,omitempty"`
 }
 
 func (n *Network) portsDir() string { return filepath.Join(n.cfg.Dir, "ports") }
@@ -56,7 +62,8 @@ func (n *Network) loadPorts() error {
 }
 
 // publish makes ports of the node lead to a process. They replace the previous ports of that process.
-func (n *Network) publish(ctx context.Context, id api.ProcessID, addr netip.Addr, ports []api.HostPort) error {
+func (n *Network) publish(ctx context.Context, id api.ProcessID, addr netip.Addr, wanted HostPorts) error {
+	ports := wanted.Ports
 	was, any := n.ports[id]
 	if len(ports) == 0 && !any {
 		return nil
@@ -67,8 +74,8 @@ func (n *Network) publish(ctx context.Context, id api.ProcessID, addr netip.Addr
 	if err := n.checkPortsFree(id, ports); err != nil {
 		return err
 	}
-	now := published{Addr: addr, Ports: ports}
-	if any && was.Addr == addr && slices.Equal(was.Ports, ports) {
+	now := published{Addr: addr, HostPorts: wanted}
+	if any && was.Addr == addr && slices.Equal(was.Ports, ports) && was.filter() == now.filter() {
 		return n.hairpin(id)
 	}
 	if err := n.savePorts(id, now); err != nil {
@@ -173,7 +180,9 @@ func deleteUDPFlows(ports []api.HostPort) error {
 // returns "".
 func (n *Network) portRules() string {
 	var elements []string
+	filter := ""
 	for _, id := range slices.Sorted(maps.Keys(n.ports)) {
+		filter += n.ports[id].filter()
 		for _, p := range n.ports[id].Ports {
 			elements = append(elements, fmt.Sprintf("%s . %d : %s . %d", p.Protocol, p.Host, n.ports[id].Addr, p.Port))
 		}
@@ -187,11 +196,11 @@ func (n *Network) portRules() string {
 	}
 	chain prerouting {
 		type nat hook prerouting priority dstnat; policy accept;
-		fib daddr type local dnat ip to meta l4proto . th dport map @ports
+%[2]s		fib daddr type local dnat ip to meta l4proto . th dport map @ports
 	}
 	chain output {
 		type nat hook output priority -100; policy accept;
-		fib daddr type local dnat ip to meta l4proto . th dport map @ports
+%[2]s		fib daddr type local dnat ip to meta l4proto . th dport map @ports
 	}
-`, strings.Join(elements, ", "))
+`, strings.Join(elements, ", "), filter)
 }

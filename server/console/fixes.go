@@ -30,7 +30,7 @@ func (l *call) fixes(t *api.Trouble) (all []fix) {
 		offer("Add memory", "scale?service=", t.Object)
 	case t.Kind == api.TroubleService && t.Reason == api.ReasonUnhealthy:
 		offer("Restart", "restart?service=", t.Object)
-	case t.Kind == api.TroublePort:
+	case t.Kind == api.TroublePort && t.State == "wrong":
 		offer("Set port", "manifest/port?service=", t.Object)
 	case t.Kind == api.TroubleTimer && t.State == "failed":
 		offer("Run again", "timers/run?timer=", t.Object)

@@ -72,7 +72,8 @@ func (s *Server) rebuild(ctx context.Context, r *pb.CreateBuildRequest) (*api.Bu
 	again := &pb.CreateBuildRequest{
 		App: r.GetApp(), RequestId: r.GetRequestId(), Source: b.Source, Manifest: release.Manifest,
 		ManifestFile: b.ManifestFile, Description: b.Description, GitSha: b.GitSHA, Project: pb.Marshal(b.Project),
-		Notes: b.Notes, Options: pb.Marshal(api.BuildOptions{Promote: true, KeepImages: true, Args: secrets.Args}),
+		Rebuild: r.GetRebuild(),
+		Notes:   b.Notes, Options: pb.Marshal(api.BuildOptions{Promote: true, KeepImages: true, Args: secrets.Args}),
 	}
 	if b.Held && a.Held != nil {
 		held := *cmp.Or(releases.WithKeptData(v, a, b).Stored, a.Held)

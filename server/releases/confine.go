@@ -38,6 +38,7 @@ func confine(preview *api.PreviewOf, services []api.ServiceSpec) {
 	for i := range services {
 		s := &services[i]
 		s.Domains, s.Redirects, s.Balancers, s.HostPorts, s.Certificate = nil, nil, nil, nil, ""
+		s.HostPortAccess = nil
 		s.Paths = slices.DeleteFunc(slices.Clone(s.Paths), func(p api.HostPath) bool { return p.Host != "" })
 		s.Allow, s.Priority, s.Canary, s.Rehearse, s.Copies, s.Strict = nil, 1, nil, false, 0, false
 		replaceShares(s)

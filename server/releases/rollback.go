@@ -89,7 +89,7 @@ func (mk *Maker) withOldVariables(
 		return nil, err
 	}
 	kept, err := mk.keepingData(v, a, old, Draft{
-		ID: id, App: a.Name, Build: old.Build, Author: author, Description: description,
+		ID: id, App: a.Name, Build: old.Build, Author: author, Description: description, repeats: old,
 	}, renewed)
 	if err != nil {
 		return nil, err
@@ -161,7 +161,7 @@ func (mk *Maker) compileWith(
 ) (*api.Release, error) {
 	r, err := mk.Compile(Draft{
 		ID: id, App: old.App, Build: old.Build, Manifest: old.Manifest, Author: author,
-		Description: description,
+		Description: description, repeats: old,
 	}, env)
 	if err != nil {
 		return nil, err

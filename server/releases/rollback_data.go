@@ -23,6 +23,7 @@ import (
 func (mk *Maker) CompileBack(
 	v *state.View, a *api.App, old *api.Release, d Draft, env map[string]string,
 ) (*api.Release, error) {
+	d.repeats = old
 	if kept, err := mk.keepingData(v, a, old, d, env); kept != nil || err != nil {
 		return kept, err
 	}

@@ -21,6 +21,9 @@ type Summary struct {
 	Unused   []string                   // variables that no service gets
 	Supplied []api.SuppliedVariable     // variables that the rack gives to services
 	Given    []api.ResourceName         // resources that do not run, because a variable has their URL
+
+	Exposures  []manifest.Exposure // protections that its manifest asks for in vain
+	Unenforced []string            // protections that an earlier version of the rack has left out of it
 }
 
 // summaryCache has the summaries of releases. A release never changes, so it is read once. The cache is not part of the
@@ -78,6 +81,7 @@ func (mk *Maker) Summarize(r *api.Release) (*Summary, error) {
 	}
 	if err == nil {
 		out.Unused = m.Unused()
+		out.Exposures, out.Unenforced = m.Exposures(), unenforced(m, r.Services)
 		out.Supplied = m.Supplied()
 		out.Given = givenResources(m)
 		out.Commands, out.Notes, out.Unlinked = CommandsOf(m),

@@ -50,6 +50,10 @@ type memoEntry struct {
 	stamp state.Stamp
 	used  bool
 	census
+
+	// These are set in the entry for a whole app, whose key has no service.
+	release     api.ReleaseID
+	unprotected []string
 }
 
 // census returns the census of a service.

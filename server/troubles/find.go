@@ -44,6 +44,8 @@ type Input struct {
 	Visible func(api.AppName) bool
 	// Unsurveyed has the nodes that keep an upgraded rack from closing its apps, each with the reason.
 	Unsurveyed map[api.NodeID]string
+	// Unprotected returns the protections that a release lacks although its manifest asks for them. It may be nil.
+	Unprotected func(*api.Release) ([]string, error)
 	// Memo saves work, and never changes the result. It may be nil.
 	Memo *Memo
 }
@@ -93,6 +95,7 @@ var ofApp = []func(*search, *api.App){
 	(*search).volumes,
 	(*search).stuckVolumes,
 	(*search).seen,
+	(*search).protections,
 	(*search).standbys,
 	(*search).passwords,
 	(*search).backups,

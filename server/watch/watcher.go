@@ -32,6 +32,7 @@ type Config struct {
 	Files   func() troubles.Files
 	Seen    func(name string) troubles.Sighting
 
+	Unprotected func(*api.Release) ([]string, error)
 	NeedsBucket bool
 }
 

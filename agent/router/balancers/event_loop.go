@@ -201,7 +201,7 @@ func (el *eventLoop) accept() {
 
 // begin connects a client with a process. It returns false if that is not simple.
 func (el *eventLoop) begin(client int, now *settings) bool {
-	if (len(now.allow) > 0 || now.gate.Guards()) && !now.allows(addrOfRaw(unix.Getpeername(client)).Addr()) {
+	if (len(now.allow)+len(now.deny) > 0 || now.gate.Guards()) && !now.allows(addrOfRaw(unix.Getpeername(client)).Addr()) {
 		return false // serve refuses it
 	}
 	t := el.port.choose(nil)

@@ -37,6 +37,7 @@ type settings struct {
 	key     api.ServiceKey
 	gate    *isolation.Gate
 	allow   []netip.Prefix // empty allows all
+	deny    []netip.Prefix // of the service; refused even if they are allowed
 	drain   time.Duration
 	targets []*target
 	metrics *portMetrics
@@ -44,7 +45,18 @@ type settings struct {
 
 // allows reports whether a client may connect.
 func (n *settings) allows(client netip.Addr) bool {
-	return (len(n.allow) == 0 || contains(n.allow, client)) && n.gate.AdmitsOutsider(client, n.key, n.allow)
+	return (len(n.allow) == 0 || contains(n.allow, client)) && !contains(n.deny, client) &&
+		n.gate.AdmitsOutsider(client, n.key, n.allow)
+}
+
+// parseNetworks parses address ranges, which the servers have checked.
+func parseNetworks(cidrs []string) (networks []netip.Prefix) {
+	for _, cidr := range cidrs {
+		if p, err := netip.ParsePrefix(cidr); err == nil {
+			networks = append(networks, p)
+		}
+	}
+	return networks
 }
 
 func contains(networks []netip.Prefix, a netip.Addr) bool {

@@ -134,12 +134,7 @@ func (s *Set) Apply(t api.RouteTable) {
 // installLocked gives a port its settings and targets, and retires those that it no longer has.
 func (s *Set) installLocked(p *port, r *api.Route, b *api.RouteBalancer) {
 	next := &settings{Balancer: b.Balancer, key: r.Key, gate: s.cfg.Gate, drain: cmp.Or(r.Drain, drainDefault),
-		metrics: s.metrics.port(p.id, r.Key)}
-	for _, n := range b.Whitelist {
-		if p, err := netip.ParsePrefix(n); err == nil {
-			next.allow = append(next.allow, p)
-		}
-	}
+		metrics: s.metrics.port(p.id, r.Key), allow: parseNetworks(b.Whitelist), deny: parseNetworks(r.Denylist)}
 	old := map[targetID]*target{}
 	if was := p.now.Load(); was != nil {
 		for _, t := range was.targets {

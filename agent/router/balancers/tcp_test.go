@@ -56,6 +56,11 @@ func TestTCP(t *testing.T) {
 	if !g.refuses("let me in") {
 		t.Error("a client outside the whitelist is not refused")
 	}
+	g.route.Balancers[0].Whitelist, g.route.Denylist = nil, []string{"127.0.0.0/8"}
+	g.apply(b)
+	if !g.refuses("let me in") {
+		t.Error("a client on the service's denylist is not refused")
+	}
 	clients[1].expect("still here", a, b)
 	g.set.Apply(api.RouteTable{})
 	if c, err := net.Dial("tcp", g.addr()); err == nil {

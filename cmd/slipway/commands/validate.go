@@ -51,7 +51,7 @@ func (s CLI) validate(ctx context.Context, r source.Request, strict bool) error 
 	if file.Compose != nil {
 		env = file.Compose.Env
 	}
-	m, err := manifest.Load(file.Text, manifest.Options{Env: env, SkipRequired: true, AWS: true})
+	m, err := manifest.Load(file.Text, manifest.Options{File: file.Name, Env: env, SkipRequired: true, AWS: true})
 	if err == nil && len(m.Specs()) == 0 { // the rack refuses such a build
 		err = &manifest.Problems{Warnings: m.Warnings, List: []manifest.Problem{{
 			Message: "the manifest has no services, so nothing would run",

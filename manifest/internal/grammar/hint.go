@@ -1,7 +1,6 @@
 package grammar
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,37 +11,28 @@ import (
 	"slipway/manifest/others"
 )
 
-// unknownKey warns about an unknown key and suggests the most similar known one. Keys that begin with "x-" are
-// allowed, as a place for anchors.
-func (c *checker) unknownKey(n *tree.Node, f tree.Field, known Keys) {
-	if strings.HasPrefix(f.Name, "x-") || c.Full() {
-		return
+// advice says what an unknown key was probably meant to be; "" if nothing is known.
+func (u unknownKey) advice() string {
+	if hint := foreign(u.parent, u.Field); hint != "" {
+		return hint
 	}
-	near := ""
-	if len(f.Name) <= api.NameMax {
-		near = api.Nearest(f.Name, slices.Sorted(maps.Keys(known)))
-	}
-	where := "unknown key " + tree.Quote(f.Name)
-	if n.Path != "" {
-		where += " in " + n.Path
-	}
+	names := slices.Sorted(maps.Keys(u.known))
 	var parents []string
-	for _, name := range slices.Sorted(maps.Keys(known)) {
-		if _, ok := known[name].Keys[f.Name]; ok {
+	for _, name := range names {
+		if _, ok := u.known[name].Keys[u.Name]; ok {
 			parents = append(parents, name)
 		}
 	}
-	advice, slip := "", api.Slip(f.Name, slices.Sorted(maps.Keys(known)))
-	switch hint := foreign(n, f); {
-	case hint != "":
-		advice = "; " + hint
-	case len(parents) > 0:
-		advice, slip = "; it belongs under "+strings.Join(parents, " or "), ""
-	case near != "" || slip != "":
-		advice = fmt.Sprintf("; did you mean %q?", cmp.Or(slip, near))
+	if len(parents) > 0 {
+		return "it belongs under " + strings.Join(parents, " or ")
 	}
-	found := c.Warn(f.Value, "%s is ignored%s", where, advice)
-	found.Lost, found.Slip = true, slip != "" && !known[slip].Inactive
+	if spelling := u.spelling(); spelling != "" || len(u.Name) > api.NameMax {
+		return spelling
+	}
+	if near := api.Nearest(u.Name, names); near != "" {
+		return fmt.Sprintf("did you mean %q?", near)
+	}
+	return ""
 }
 
 // foreign returns what to write instead of a key of another tool, or "".
@@ -75,4 +65,12 @@ func joinHints(first, second string) string {
 		return first
 	}
 	return first + "; " + second
+}
+
+// spelling suggests the known key of which an unknown one is a misspelling; "" if there is none.
+func (u unknownKey) spelling() string {
+	if meant := api.Slip(u.Name, slices.Sorted(maps.Keys(u.known))); meant != "" {
+		return fmt.Sprintf("did you mean %q?", meant)
+	}
+	return ""
 }

@@ -84,9 +84,9 @@ func resource() Rule {
 		"renamedFrom": name().slipwayOnly(),
 
 		"aliases":  listOf(looseHost()).slipwayOnly(),
-		"allow":    listOf(name()).slipwayOnly(),
-		"networks": listOf(name()).slipwayOnly(),
-		"isolated": flag().slipwayOnly(),
+		"allow":    listOf(name()).slipwayOnly().protective(),
+		"networks": listOf(name()).slipwayOnly().protective(),
+		"isolated": flag().slipwayOnly().protective(),
 		"login": tableOf(Keys{
 			"user": text().encrypted(), "database": text().encrypted(),
 			"password": text().encrypted(), "rootPassword": text().encrypted(),
@@ -132,7 +132,7 @@ func balancer() Rule {
 			"protocol": matching("TCP or UDP", values.Protocol),
 			"port":     whole(1, 65535),
 		}))),
-		"whitelist":     name().or(listOf(name())),
+		"whitelist":     addresses(),
 		"annotations":   annotations().only("Kubernetes"),
 		"timeout":       seconds(1, dayMax).slipwayOnly(),
 		"tls":           flag().slipwayOnly(),

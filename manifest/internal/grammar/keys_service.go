@@ -94,24 +94,25 @@ func networkKeys() Keys {
 			"protocol": matching("tcp or udp", values.Protocol),
 		}))).v3(),
 		"hostPorts": listOf(Rule{What: "a port", Scalar: anyScalar}.or(tableOf(Keys{
-			"port":     portNumber,
-			"host":     portNumber,
-			"protocol": matching("tcp or udp", values.Protocol),
+			"port":      portNumber,
+			"host":      portNumber,
+			"whitelist": addresses(),
+			"protocol":  matching("tcp or udp", values.Protocol),
 		}))).slipwayOnly(),
 		"domain":    name().or(listOf(name())).called("service domain"),
 		"redirects": redirects().slipwayOnly(),
 		"http":      httpKeys().slipwayOnly(),
 		"metrics": tableOf(Keys{"port": portNumber,
 			"path": matchingReason("a path such as /metrics", values.URLPath)}).slipwayOnly(),
-		"internal":            flag(),
+		"internal":            flag().protective(),
 		"internalAndExternal": flag().v2(),
-		"internalRouter":      flag().v3().noEffect(),
+		"internalRouter":      flag().v3().noEffect().protective(),
 		"sticky":              flag(),
 		"timeout":             seconds(1, dayMax).v3().orZero(),
 		"websocketTimeout":    seconds(1, dayMax).slipwayOnly(),
 		"tls":                 tableOf(Keys{"redirect": flag()}).v3(),
-		"whitelist":           name().or(listOf(name())).v3(),
-		"denylist":            name().or(listOf(name())).slipwayOnly(),
+		"whitelist":           addresses().v3(),
+		"denylist":            addresses().slipwayOnly(),
 		"links":               listOf(name()).v2(),
 		"certificate": tableOf(Keys{
 			"id":       name(),
@@ -121,23 +122,26 @@ func networkKeys() Keys {
 			"port":               Rule{What: "a port", Scalar: anyScalar},
 			"containerPort":      Rule{What: "a port", Scalar: anyScalar},
 			"protocol":           name(),
-			"scheme":             name(),
+			"scheme":             name().protective(),
 			"certificate":        name().only("AWS"),
 			"cross_zone":         flag().only("AWS"),
-			"allow_cidr":         listOf(name()),
+			"allow_cidr":         listOf(name()).protective(),
 			"preserve_client_ip": flag().only("AWS"),
 		})).v2(),
 		"annotations":        annotations().v3().only("Kubernetes"),
 		"ingressAnnotations": annotations().v3().only("Kubernetes"),
 		"dnsConfig":          dnsConfig().v3(),
 		"aliases":            listOf(looseHost()).slipwayOnly(),
-		"allow":              listOf(name()).slipwayOnly(),
-		"networks":           listOf(name()).slipwayOnly(),
-		"isolated":           flag().slipwayOnly(),
+		"allow":              listOf(name()).slipwayOnly().protective(),
+		"networks":           listOf(name()).slipwayOnly().protective(),
+		"isolated":           flag().slipwayOnly().protective(),
 		"hosts":              mapOf(address()).slipwayOnly(),
 		"hostname":           hostname().slipwayOnly(),
 	}
 }
+
+// addresses is a list of addresses and ranges that are admitted or refused.
+func addresses() Rule { return name().or(listOf(name())).protective() }
 
 // probeKeys define the health checks.
 func probeKeys() Keys {
@@ -399,12 +403,13 @@ func httpKeys() Rule {
 		"concurrency": concurrency,
 		"cors": tableOf(Keys{"origins": names, "methods": names, "headers": names, "expose": names,
 			"credentials": flag(), "maxAge": seconds(0, dayMax)}),
-		"errors":      mapOf(name()),
-		"forwardAuth": name().or(tableOf(Keys{"url": name(), "headers": names, "timeout": seconds(1, 60)})),
-		"headers":     mapOf(name()),
+		"errors": mapOf(name()),
+		"forwardAuth": name().or(tableOf(Keys{"url": name(), "headers": names, "timeout": seconds(1, 60)})).
+			protective(),
+		"headers": mapOf(name()),
 		"hsts": flag().or(tableOf(Keys{"maxAge": seconds(0, 730*dayMax), "subdomains": flag(),
 			"preload": flag()})),
-		"open":        names,
+		"open":        names.protective(),
 		"stripPrefix": flag(),
 		"log": matching("combined or json", func(s string) bool {
 			return slices.Contains([]string{"combined", "json"}, strings.ToLower(s))

@@ -37,6 +37,7 @@ type Rule struct {
 	Ignored  tree.Kind // a kind to ignore with a warning, as the other dialect does
 	blank    bool      // 0 means not set, as in Convox
 	words    []string  // all that a scalar can be, if they are few
+	protects bool      // it restricts who can reach a service
 	mask     bool      // the text itself is a secret and never shown
 	// legacy is the name in Convox's message "unknown type for %s: %s". Attributes with such a name distinguish text
 	// from numbers and booleans.
@@ -168,6 +169,7 @@ func (r Rule) noEffect() Rule              { r.Inactive = true; return r }
 func (r Rule) instead(advice string) Rule  { r.Inactive, r.Instead = true, advice; return r }
 func (r Rule) only(p string) Rule          { r.Inactive, r.Platform = true, p; return r }
 func (r Rule) masked() Rule                { r.mask = true; return r }
+func (r Rule) protective() Rule            { r.protects = true; return r }
 func (r Rule) encrypted() Rule             { r.secret = true; return r }
 func (r Rule) ignoreKind(k tree.Kind) Rule { r.Ignored = k; return r }
 func (r Rule) orZero() Rule                { r.blank = true; return r }
@@ -197,19 +199,25 @@ func (r Rule) or(o Rule) Rule {
 type checker struct {
 	*tree.Report
 	evidence Evidence
+	unknown  []unknownKey
 }
 
-// Check compares a manifest with the grammar. It returns the dialect whose defaults apply, and the reason.
-func Check(root *tree.Node, r *tree.Report) (Dialect, Evidence) {
+// Check compares a manifest with the grammar. It returns the dialect whose defaults apply, and the reason. file is the
+// name of the manifest, which decides what an unknown key means.
+func Check(root *tree.Node, file string, r *tree.Report) (Dialect, Evidence) {
 	c := &checker{Report: r}
 	c.check(root, TopLevel())
+	c.reportUnknown(c.isSlipways(file))
 	return c.dialect(), c.evidence
 }
 
-// check compares the tree with the rule. It reports invalid values, warns about unknown keys, and collects the
+// check compares the tree with the rule. It reports invalid values, and collects the unknown keys, the
 // dialects in use and the attributes without an effect.
 func (c *checker) check(n *tree.Node, r Rule) {
 	n.Encrypted = r.secret
+	if r.protects {
+		n.WithVariables(func(n *tree.Node) { n.Protects = true })
+	}
 	if n.Kind == tree.Nothing {
 		return
 	}
@@ -272,9 +280,9 @@ func (c *checker) checkKeys(n *tree.Node, known Keys) {
 		r, ok := known[f.Name]
 		if ok {
 			c.check(f.Value, r)
-			continue
+		} else if !strings.HasPrefix(f.Name, "x-") && (n.Path != "" || !holdsAnchors(f.Value)) {
+			c.unknown = append(c.unknown, unknownKey{n, f, known})
 		}
-		c.unknownKey(n, f, known)
 	}
 }
 

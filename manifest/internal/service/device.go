@@ -53,6 +53,10 @@ func (l *Loader) hostPorts(spec *api.ServiceSpec, n *tree.Node) {
 			l.Problem(item, "service %s: %s is given twice", spec.Name, p.Name()).Hint("remove one of them")
 		default:
 			spec.HostPorts = append(spec.HostPorts, p)
+			if own := l.Networks("service "+string(spec.Name), item, "whitelist"); len(own) > 0 {
+				spec.HostPortAccess = append(spec.HostPortAccess,
+					api.PortAccess{Port: p.Port, Protocol: p.Protocol, Whitelist: own})
+			}
 		}
 	}
 	if !spec.Agent {

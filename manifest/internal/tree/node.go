@@ -35,6 +35,9 @@ type Node struct {
 	Vars   bool   // contains values of the environment
 	Hidden bool   // the text itself is a secret
 
+	Anchor   bool // it defines a YAML anchor
+	Protects bool // it restricts who can reach a service
+
 	Gaps      []Gap // its variables without a value
 	Encrypted bool  // it is stored encrypted, so it can hold passwords of the rack
 	template  Template

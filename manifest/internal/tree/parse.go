@@ -99,7 +99,7 @@ func (p *parser) parse(text string) *Node {
 // build converts a YAML node. trail holds its ancestors, to limit the depth and to detect an alias that contains
 // itself.
 func (p *parser) build(y *yaml.Node, path string, trail []*yaml.Node) (*Node, error) {
-	n := &Node{Line: y.Line, Path: path}
+	n := &Node{Line: y.Line, Path: path, Anchor: y.Anchor != ""}
 	p.nodes++
 	switch {
 	case p.nodes > nodesMax:
@@ -127,7 +127,11 @@ func (p *parser) build(y *yaml.Node, path string, trail []*yaml.Node) (*Node, er
 
 	switch y.Kind {
 	case yaml.AliasNode:
-		return p.build(y.Alias, path, trail)
+		copied, err := p.build(y.Alias, path, trail)
+		if err == nil {
+			copied.Anchor = false
+		}
+		return copied, err
 	case yaml.ScalarNode:
 		return n, p.buildScalar(n, y)
 	case yaml.SequenceNode:

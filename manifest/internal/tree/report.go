@@ -18,6 +18,7 @@ const ReportMax = 100
 // Report collects what is wrong with a manifest, what its author may not expect, and what has no effect.
 type Report struct {
 	problems, warnings []Finding
+	refusals           []Finding         // kept apart, so that no number of warnings can displace them
 	more               int               // problems beyond the most
 	without            []string          // paths of attributes without an effect yet, in order of the text
 	platforms          map[string]string // by path, the only platform that an attribute is for
@@ -32,6 +33,10 @@ type Finding struct {
 	Lost bool
 	// Slip means that it is about a mistake such as a typo, for which new builds are refused.
 	Slip bool
+	// Exposes means that the manifest asks for a protection that a release would not have. Variable is set if a value
+	// for that variable would cure it.
+	Exposes  bool
+	Variable string
 }
 
 // Hint says what to do about it.
@@ -57,6 +62,23 @@ func (r *Report) Warn(n *Node, format string, args ...any) *Finding {
 	return add(&r.warnings, n, format, args)
 }
 
+// Refusal records a mistake for which new builds are refused. Releases that already have it still load.
+func (r *Report) Refusal(n *Node, format string, args ...any) *Finding {
+	if len(r.refusals) >= ReportMax {
+		return &Finding{}
+	}
+	f := add(&r.refusals, n, format, args)
+	f.Refuse()
+	return f
+}
+
+// Exposure records a Refusal about a protection that a release would not have.
+func (r *Report) Exposure(n *Node, format string, args ...any) *Finding {
+	f := r.Refusal(n, format, args...)
+	f.Exposes = true
+	return f
+}
+
 func add(all *[]Finding, n *Node, format string, args []any) *Finding {
 	line, path := n.at()
 	*all = append(*all, Finding{Line: line, Path: path, Message: fmt.Sprintf(format, args...)})
@@ -73,6 +95,11 @@ func (r *Report) NotActing(path string) {
 	}
 }
 
+// Acting takes back NotActing for the attribute at path.
+func (r *Report) Acting(path string) {
+	r.without = slices.DeleteFunc(r.without, func(p string) bool { return p == path })
+}
+
 // OnlyFor records the only platform that the attribute at path is for.
 func (r *Report) OnlyFor(platform, path string) {
 	r.platforms = values.With(r.platforms, path, platform)
@@ -83,10 +110,11 @@ func (r *Report) Instead(path, advice string) { r.instead = values.With(r.instea
 
 // Found returns the problems and warnings in order of the lines, and how many more problems there are.
 func (r *Report) Found() (problems, warnings []Finding, more int) {
-	for _, all := range [][]Finding{r.problems, r.warnings} {
+	warnings = slices.Concat(r.refusals, r.warnings)
+	for _, all := range [][]Finding{r.problems, warnings} {
 		slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Compare(a.Line, b.Line) })
 	}
-	return r.problems, slices.Compact(r.warnings), r.more
+	return r.problems, slices.Compact(warnings), r.more
 }
 
 // Ineffective returns the paths of the attributes without an effect, without those below others. For some, it returns

@@ -104,6 +104,31 @@ type expansion struct {
 	lookup Lookup
 	text   strings.Builder
 	gaps   []Gap
+	blanks []string // the variables that were filled in, but hold nothing
+}
+
+// Unfilled returns the variables that a scalar needs and that are unset or blank in env. One that is written as
+// ${NAME:-} is not needed, and one that is written as ${NAME:?} is reported as required anyway.
+func (n *Node) Unfilled(env map[string]string) []string {
+	e := expansion{lookup: func(name string, _ bool) (string, bool) {
+		value, ok := env[name]
+		return value, ok
+	}}
+	e.add(n.template)
+	for _, gap := range e.gaps {
+		if !gap.Required {
+			e.blanks = append(e.blanks, gap.Name)
+		}
+	}
+	return e.blanks
+}
+
+// fill writes the value of a variable. A list that has only separators counts as blank.
+func (e *expansion) fill(name, value string) {
+	if strings.Trim(value, ", \t\r\n") == "" {
+		e.blanks = append(e.blanks, name)
+	}
+	e.text.WriteString(value)
 }
 
 func (e *expansion) add(t Template) {
@@ -122,7 +147,7 @@ func (e *expansion) add(t Template) {
 func (e *expansion) addVariable(p piece) {
 	if p.operator == "-" { // a name can have a dash
 		if value, ok := e.lookup(p.text, true); ok {
-			e.text.WriteString(value)
+			e.fill(p.text, value)
 			return
 		}
 	}
@@ -134,7 +159,7 @@ func (e *expansion) addVariable(p piece) {
 		e.add(p.word)
 	case operator == "+":
 	case set:
-		e.text.WriteString(value)
+		e.fill(p.name, value)
 	case operator == "?":
 		e.gaps = append(e.gaps, Gap{Name: p.name, Required: true, Why: p.text[len(p.name)+len(p.operator):]})
 	default:

@@ -41,10 +41,9 @@ func routeOf(v *state.View, a *api.App, s *api.Service) (api.Route, *api.Service
 	if !spec.Routed() && len(ports) == 0 {
 		return api.Route{}, nil
 	}
-	r := api.Route{Key: s.Key, Scheme: api.SchemeTCP, Drain: spec.Drain, Balancers: ports}
+	r := api.Route{Key: s.Key, Scheme: api.SchemeTCP, Drain: spec.Drain, Balancers: ports, Denylist: spec.Denylist}
 	if spec.Routed() {
 		r.Scheme, r.Sticky, r.Redirect, r.Whitelist = spec.Port.Scheme, spec.Sticky, spec.Redirect, spec.Whitelist
-		r.Denylist = spec.Denylist
 		r.Timeout, r.WebSocketTimeout, r.Certificate = spec.Timeout, spec.WebSocketTimeout,
 			cmp.Or(s.Certificate, spec.Certificate)
 		r.Hosts = []string{state.LongLabels(s.Key) + "." + v.Rack().Domain}
