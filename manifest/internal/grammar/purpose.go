@@ -21,10 +21,10 @@ type purpose struct {
 const writeInternal = "write internal: true directly in the service"
 
 var purposes = []purpose{
-	{names: []string{"forwardauth", "authurl", "oauth", "oauth2", "oidc", "sso"}, protects: true,
-		write: "write http: {forwardAuth: URL} in the service"},
 	{names: []string{"auth", "basicauth", "authbasic", "httpauth", "authentication", "authorization", "htpasswd"},
 		protects: true, write: "write http: {auth: {USER: VARIABLE}} in the service"},
+	{names: []string{"forwardauth", "authurl", "oauth", "oauth2", "oidc", "sso"}, protects: true,
+		write: "write http: {forwardAuth: URL} in the service"},
 	{names: []string{"whitelist", "allowlist", "ipwhitelist", "ipallowlist", "allowedips", "allowips", "allowcidr",
 		"allowedcidrs", "sourceranges", "loadbalancersourceranges", "ipfilter", "firewall"},
 		protects: true, write: "write whitelist directly in the service or the balancer"},
