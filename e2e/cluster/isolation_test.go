@@ -38,9 +38,9 @@ const serves = `
 const ledgerDoors = `    metrics: {path: /metrics}
     tls: {redirect: false}
     whitelist: 10.192.0.0/10
-    hostPorts: [{port: 8000, host: 9000}]
+    hostPorts: [{port: 8000, host: 9000, whitelist: 0.0.0.0/0}]
 balancers:
-  raw: {service: api, ports: {9100: 8000}}
+  raw: {service: api, ports: {9100: 8000}, whitelist: 0.0.0.0/0}
 `
 
 // TestIsolation closes apps as users do, and tries each way to them with real clients.
