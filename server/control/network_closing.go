@@ -76,7 +76,7 @@ func unsurveyable(v *state.View) map[api.NodeID]string {
 }
 
 // collectEvidence asks the nodes about their calls. It also returns why some have not answered.
-func (s *Server) collectEvidence(ctx context.Context, v *state.View) (e callers.Evidence, missing map[api.NodeID]string) {
+func (s *Server) collectEvidence(ctx context.Context, v *state.View) (callers.Evidence, map[api.NodeID]string) {
 	surveys, missing := askEachNode[isolation.Survey](ctx, s.cfg.Agents, v, isolation.SurveyKind, "", callsMax)
 	reports, unreported := askEachNode[isolation.Report](ctx, s.cfg.Agents, v, isolation.StreamKind, "", callsMax)
 	maps.Copy(missing, unreported)
@@ -101,6 +101,7 @@ func (s *Server) awaitRules(ctx context.Context) {
 // awaitClosing lets the end of an upgrade wait for closeApps, unless that has to wait for a node.
 func (s *Server) awaitClosing(ctx context.Context) {
 	if len(unsurveyable(s.cfg.Store.View())) == 0 {
-		term.AwaitFor(ctx, s.cfg.Store, 2*settleMax, func(v *state.View) bool { return v.Rack().Closing == state.ClosingDone })
+		done := func(v *state.View) bool { return v.Rack().Closing == state.ClosingDone }
+		term.AwaitFor(ctx, s.cfg.Store, 2*settleMax, done)
 	}
 }
