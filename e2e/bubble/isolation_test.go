@@ -163,3 +163,16 @@ func (r *rack) as(name string, apps ...api.AppName) *client.Client {
 	r.must(nil, err)
 	return c
 }
+
+func TestADeployerClonesAnAppThatLinksASharedResource(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		succeeded(r, r.deploy("cache", "resources:\n  cache:\n    type: memcached\n"))
+		deployer := r.team("red", api.Quota{})
+		defer deployer.Close()
+		succeeded(r, deployer.deploy("shop", sized(1, "")))
+		link, err := r.Link(r.ctx, "cache", "shop", "")
+		r.must(nil, err)
+		succeeded(r, r.set("shop", link.Set))
+		r.must(deployer.BeginClone(r.ctx, api.CloneRequest{Origin: "shop", Name: "shop-test"}, nil))
+	})
+}

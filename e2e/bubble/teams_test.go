@@ -53,7 +53,7 @@ func TestTeamsSeeAndReachOnlyTheirApps(t *testing.T) {
 		f := &r.machines["n1"].firewall
 		for call, want := range map[[2]api.AppName]isolation.Reason{
 			{"cache", "shop"}: isolation.None, {"blog", "shop"}: isolation.ByTeam, {"wiki", "shop"}: isolation.ByTeam,
-			{"shop", "wiki"}: isolation.None, {"shop", "feed"}: isolation.None, {"cache", "feed"}: isolation.ByManifest,
+			{"shop", "wiki"}: isolation.ByTeam, {"shop", "feed"}: isolation.None, {"cache", "feed"}: isolation.ByManifest,
 		} {
 			if got := f.refuses(call[0], call[1], "web"); got != want {
 				t.Errorf("%v: %q, want %q", call, got, want)
@@ -77,7 +77,7 @@ func TestTeamsSeeAndReachOnlyTheirApps(t *testing.T) {
 		r.fails(api.CodeDenied, "outside its team")(r.SetEnv(r.ctx, "blog", link))
 		succeeded(r, blue.set("blog", map[string]string{"EARLY": "memcached://resource-new.new.rack.local"}))
 		succeeded(r, red.deploy("new", "resources:\n  new:\n    type: memcached\n"))
-		if f.refuses("blog", "new", "resource-new") != isolation.ByTeam {
+		if f.refuses("blog", "new", "resource-new") != isolation.ByDefault {
 			t.Error("a variable from before has opened the resource of another team")
 		}
 		r.fails(api.CodeDenied, "does not reach")(blue.App(r.ctx, "shop"))

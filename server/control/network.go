@@ -244,7 +244,7 @@ func (s *Server) checkClosedLinks(ctx context.Context, v *state.View, app api.Ap
 		if err != nil {
 			return err
 		}
-		if p.ClosedBy(k) != isolation.None && p.Refuses(app, k) != isolation.None && !slices.Contains(using, app) {
+		if p.ClosedBy(k) != isolation.None && p.Refuses(app, k) != isolation.None && !hasLink(v, app, using) {
 			if foreign {
 				return api.Errorf(api.CodeDenied, "a variable leads to resource %s, which is closed to apps outside its team; "+
 					"that team can list %s under allow of the resource", k.App, app)
@@ -254,4 +254,11 @@ func (s *Server) checkClosedLinks(ctx context.Context, v *state.View, app api.Ap
 		}
 	}
 	return nil
+}
+
+// hasLink reports whether an app is among those that use a shared resource, or is a clone of one in the same team.
+// Whoever may clone an app can run commands in it, so the clone's link gives them nothing new.
+func hasLink(v *state.View, app api.AppName, using []api.AppName) bool {
+	a, ok := v.App(app)
+	return slices.Contains(using, app) || ok && slices.Contains(using, a.Origin) && v.TeamOf(a.Origin) == v.TeamOf(app)
 }
