@@ -77,7 +77,7 @@ func resolve(declared []EnvEntry, env map[string]string) (values map[string]stri
 	for _, e := range declared {
 		if e.Name == "*" {
 			if !all {
-				maps.Copy(values, env)
+				maps.Copy(values, WithoutFileValues(env))
 				all = true
 			}
 			continue
@@ -102,7 +102,7 @@ const EnvFileHashes = "SLIPWAY_ENV_FILE_HASHES"
 // unused lists the variables of the environment that no service receives and that the manifest does not use. vars are
 // those in its text.
 func (l *loader) unused(m *Manifest, vars []string) []string {
-	left := maps.Clone(l.env)
+	left := WithoutFileValues(l.env)
 	delete(left, EnvFileHashes)
 	for _, s := range m.Services {
 		for name := range s.Env {

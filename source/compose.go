@@ -39,7 +39,7 @@ func readCompose(ctx context.Context, s Terminal, r Request, file string) (m Man
 	o := compose.Options{
 		Dir: r.Dir, File: file, Profiles: r.Compose.Profiles, UpdateEnv: r.Compose.UpdateEnv, Committed: r.Compose.Pushed,
 		App: string(r.App), NotHTTP: r.Compose.NotHTTP, Upload: r.Upload, Shell: r.variables(s),
-		Previous: newest.Manifest, Env: newest.Env,
+		Previous: newest.Manifest, Env: newest.Env, Plain: r.WritesManifest, Local: r.Development && r.LocalRack,
 	}
 	var here *checkout
 	if r.local() {
@@ -199,7 +199,11 @@ func (m ManifestFile) SetVariables(ctx context.Context, s Terminal, rack *client
 	if m.Compose == nil {
 		return nil
 	}
-	if names := slices.Sorted(maps.Keys(m.Compose.Set)); len(names) > 0 {
+	if len(m.Compose.Set) > 0 {
+		names := slices.Sorted(maps.Keys(manifest.WithoutFileValues(m.Compose.Set)))
+		if len(names) < len(m.Compose.Set) {
+			names = append(names, "the values in "+m.Name)
+		}
 		err := s.Step("Setting "+strings.Join(names, ", "), func() (string, error) {
 			change := client.EnvChange{Set: m.Compose.Set, IfRelease: m.newest, Parent: client.NewestRelease}
 			_, err := rack.SetEnv(ctx, app, change)
@@ -237,6 +241,19 @@ func (m ManifestFile) omitted(stanzas []*api.BuildSpec) (paths []string) {
 		}
 	}
 	return paths
+}
+
+// unreadComposeFiles returns the Compose files that no Dockerfile names. They are not sent, because of their values.
+func (m ManifestFile) unreadComposeFiles(dir string, stanzas []*api.BuildSpec) []string {
+	if m.Compose == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(m.Compose.Files), func(file string) bool {
+		return slices.ContainsFunc(stanzas, func(b *api.BuildSpec) bool {
+			text, _ := readInside(dir, path.Join(b.Path, b.Dockerfile)) // the build reports a missing one
+			return strings.Contains(string(text), path.Base(file))
+		})
+	})
 }
 
 // within reports whether a path is a directory or below it.

@@ -21,7 +21,7 @@ func TestDataAndVariablesOfComposeAreNotSent(t *testing.T) {
 		t.Fatal(err)
 	}
 	headers, _ := sentOf(t, src)
-	if got := strings.Join(filesOf(headers), " "); got != "app/Dockerfile app/own.env compose.yaml" {
+	if got := strings.Join(filesOf(headers), " "); got != "app/Dockerfile app/own.env" {
 		t.Errorf("sent %s", got)
 	}
 }

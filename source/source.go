@@ -115,7 +115,10 @@ func (m ManifestFile) buildSpecs() (stanzas []*api.BuildSpec, pages []string, er
 
 // requiredFiles lists the files that a build needs even if .dockerignore ignores them.
 func (m ManifestFile) requiredFiles(stanzas []*api.BuildSpec) []string {
-	files := []string{m.Name, "Dockerfile", "dockerfile"}
+	files := []string{"Dockerfile", "dockerfile"}
+	if m.Compose == nil {
+		files = append(files, m.Name)
+	}
 	for _, b := range stanzas {
 		file := filepath.Join(b.Path, b.Dockerfile)
 		// BuildKit reads the ignore list of a context from the second or the third of these.
@@ -144,7 +147,7 @@ func open(dir string, m ManifestFile, args []string) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	src.omit = m.omitted(stanzas)
+	src.omit = append(m.omitted(stanzas), m.unreadComposeFiles(dir, stanzas)...)
 	src.keepGit = api.KeepsGit(args...) ||
 		slices.ContainsFunc(stanzas, func(b *api.BuildSpec) bool { return api.KeepsGit(b.Args...) })
 	return src, nil

@@ -36,7 +36,9 @@ func (r *rack) deployFile(app api.AppName, name, text string) {
 		r.must(nil, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 		converted, err := compose.Read(r.ctx, compose.Options{Dir: dir, File: name})
 		r.must(nil, err)
-		text = converted.Manifest
+		if text = converted.Manifest; len(converted.Set) > 0 {
+			r.must(r.SetEnv(r.ctx, app, client.EnvChange{Set: converted.Set, Parent: client.NewestRelease}))
+		}
 	}
 	b, err := r.CreateBuild(r.ctx, app, client.Build{Manifest: text, ManifestFile: name, Options: api.BuildOptions{Promote: true}})
 	r.must(nil, err)

@@ -29,6 +29,8 @@ func TestMailmanByCompose(t *testing.T) {
 	}
 	lists.checkOut()
 	lists.write("web.env", fmt.Sprintf("SECRET_KEY=%s\nADMIN_PASSWORD=%q", strings.Repeat("0123456789", 5), password))
+	// The file is written for a proxy on the host, so it publishes the site only on 127.0.0.1.
+	lists.write("docker-compose.override.yml", `services: {mailman-web: {ports: !override ["8000:8000"]}}`)
 	t.Log(lists.typed("deploy", lists.dir))
 
 	login := lists.open("/accounts/login/")

@@ -11,6 +11,7 @@ import (
 	"slipway/api"
 	"slipway/api/managed"
 	"slipway/api/pb"
+	"slipway/manifest"
 	"slipway/raftstore/state"
 	"slipway/server/releases"
 )
@@ -182,6 +183,13 @@ func (s *Server) ImportIntoPreview(ctx context.Context, run *api.GitRun) error {
 	}
 	build, err := releases.FindBuild(v, of, string(release.Build))
 	if err := cmp.Or(err, s.renewPreview(ctx, run)); err != nil {
+		return err
+	}
+	values, err := s.releases.Values(release)
+	if err == nil { // those of a Compose file are part of the build
+		err = s.setVariables(ctx, run.Target, manifest.FileValues(release.Manifest, values))
+	}
+	if err != nil {
 		return err
 	}
 	_, err = s.copyBuild(ctx, build, run.Target, "import/"+string(run.Build))

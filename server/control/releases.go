@@ -46,6 +46,7 @@ func (s *Server) GetRelease(ctx context.Context, r *pb.ObjectRequest) (*api.Rele
 		return nil, err
 	}
 	info := releaseInfo(v, a, release)
+	info.Manifest = s.shownManifest(ctx, a.Name, info.Manifest)
 	if run := v.FailedGitRun(a); run != nil {
 		info.FailedCommit = &api.Commit{Hash: run.Commit, Title: run.Title, Author: run.Author}
 	}
@@ -214,7 +215,7 @@ func (s *Server) DiffReleases(ctx context.Context, r *pb.DiffReleasesRequest) (*
 	diff := api.ReleaseDiff{
 		From: from.ID, To: to.ID, Builds: [2]api.BuildID{from.Build, to.Build},
 		Services: releases.DiffServices(from.Services, to.Services),
-		Manifest: releases.DiffText(from.Manifest, to.Manifest),
+		Manifest: releases.DiffText(s.shownManifest(ctx, a.Name, from.Manifest), s.shownManifest(ctx, a.Name, to.Manifest)),
 	}
 	before, err := s.releases.Values(from)
 	if err != nil {

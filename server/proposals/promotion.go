@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"slipway/api"
+	"slipway/manifest"
 	"slipway/raftstore/state"
 	"slipway/server/releases"
 )
@@ -59,7 +60,8 @@ func (rn *Runner) promotedBuild(v *state.View, a *api.App, origin *api.Build, id
 	}
 	b = rn.keepKind(v, a, origin, b, secrets.Files)
 	b.Images = releases.PinResourceImages(v, b, b.Images)
-	return b, rn.cfg.Secrets.SealBuild(b, api.BuildSecrets{Files: secrets.Files})
+	values := manifest.FileValues(origin.Manifest, secrets.Env)
+	return b, rn.cfg.Secrets.SealBuild(b, api.BuildSecrets{Env: values, Files: secrets.Files})
 }
 
 // promotedRelease returns a build with the images of another app, and its release with the app's newest variables.
@@ -86,8 +88,13 @@ func (rn *Runner) promotedRelease(
 	if err != nil {
 		return nil, nil, err
 	}
+	built, err := rn.cfg.Secrets.Build(b)
+	if err != nil {
+		return nil, nil, err
+	}
 	env := map[string]string{}
 	maps.Copy(env, newest.Written())
+	maps.Copy(env, built.Env) // the values of a Compose file
 	r, err := rn.cfg.Releases.Compile(releases.Draft{
 		ID: ids.Release(), App: a.Name, Build: b.ID, Manifest: b.Manifest, Author: p.Author,
 		Description: p.Summary, Images: b.Images, Files: files, Built: b.Services, Places: b.Places,

@@ -221,6 +221,7 @@ func (rn *Runner) useRebuilt(cmd *state.CarryOut, p *state.Proposal, rb *rebuild
 	r, err := rn.cfg.Releases.Compile(releases.Draft{
 		ID: ids.Release(), App: p.App, Build: b.ID, Manifest: rb.release.Manifest, Author: p.Author,
 		Description: rb.description(p), Images: b.Images, Files: files, Built: b.Services, Places: b.Places,
+		BuildEnv: secrets.Env,
 	}, env)
 	if err != nil {
 		return fmt.Errorf("make the release of build %s: %w", made.ID, err)

@@ -106,12 +106,13 @@ func (rn *Runner) updatedRelease(
 	active, _ := v.Release(a.Release) // it has the build
 	env, err := rn.cfg.Releases.Env(active)
 	files, failed := rn.cfg.Releases.FilesOf(active.Build, b.Manifest, b.Images)
-	if err := cmp.Or(err, failed); err != nil {
+	built, unsealed := rn.cfg.Secrets.Build(b)
+	if err := cmp.Or(err, failed, unsealed); err != nil {
 		return nil, nil, err
 	}
 	r, err := rn.cfg.Releases.Compile(releases.Draft{
 		ID: ids.Release(), App: a.Name, Build: b.ID, Manifest: b.Manifest, Author: p.Author,
-		Description: p.Summary, Images: b.Images, Files: files, Built: b.Services, Places: b.Places,
+		Description: p.Summary, Images: b.Images, Files: files, Built: b.Services, Places: b.Places, BuildEnv: built.Env,
 	}, env)
 	if err != nil {
 		return nil, nil, fmt.Errorf("make the release of the update: %w", err)

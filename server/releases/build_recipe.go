@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"slipway/api"
+	"slipway/manifest"
 	"slipway/raftstore/state"
 )
 
@@ -140,6 +141,7 @@ func (mk *Maker) BuilderEnv(r *api.Release) (map[string]string, error) {
 			env[name] = *value
 		}
 	}
+	maps.Copy(env, manifest.FileValues(r.Manifest, secrets.Env))
 	return env, nil
 }
 

@@ -14,6 +14,7 @@ import (
 func CloneEnv(clone *api.App, text string, origin *api.ReleaseSecrets, chosen map[string]string) map[string]string {
 	env := map[string]string{}
 	maps.Copy(env, origin.Written())
+	maps.Copy(env, manifest.FileValues(text, origin.Env))
 	if clone.Mail != api.MailAllowed {
 		values := withSharedValues(env, origin)
 		maps.Copy(env, copies.Mail{}.Redirect(text, values))

@@ -8,6 +8,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/manifest"
 	"slipway/raftstore/state"
 )
 
@@ -52,9 +53,17 @@ func ChangedEnv(old map[string]string, r *pb.SetEnvRequest) (map[string]string, 
 
 // checkEnvSize refuses an environment that is larger than envMax.
 func checkEnvSize(env map[string]string) error {
-	var size api.Bytes
+	var size, ofFiles api.Bytes
 	for name, value := range env {
-		size += api.Bytes(len(name) + len(value))
+		if manifest.IsFileValue(name) {
+			ofFiles += api.Bytes(len(name) + len(value))
+		} else {
+			size += api.Bytes(len(name) + len(value))
+		}
+	}
+	if most := api.Bytes(2 * manifest.SizeMax); ofFiles > most {
+		return api.Errorf(api.CodeExhausted,
+			"the values in the Compose file have %s, the limit is %s; move large configs into files", ofFiles, most)
 	}
 	if size > envMax {
 		return api.Errorf(api.CodeExhausted,

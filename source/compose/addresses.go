@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
+	"go.yaml.in/yaml/v3"
 
 	"slipway/api/pattern"
 	"slipway/source/draft"
@@ -107,11 +108,29 @@ func (c *converter) replaceValue(s types.ServiceConfig, name, variable, address 
 		c.vars.derived[variable] = address
 		return true
 	}
-	if c.deployedWith(`(?m)^ +` + regexp.QuoteMeta(name) + `: ["']?https?://localhost`) {
+	if localURL.MatchString(c.deployedValue(s, name)) {
 		return false
 	}
 	c.top.Table(c.sectionOf(s.Name)).Table(c.names[s.Name]).Table("variables").Text(name, address)
 	return true
+}
+
+// deployedValue returns the value that the app's newest manifest gives a service's variable; "" for none.
+func (c *converter) deployedValue(s types.ServiceConfig, name string) string {
+	var previous yaml.Node
+	if yaml.Unmarshal([]byte(c.options.Previous), &previous) != nil || len(previous.Content) == 0 {
+		return ""
+	}
+	n := previous.Content[0]
+	for _, key := range []string{"services", c.names[s.Name], "variables", name} {
+		if _, n = child(n, key); n == nil {
+			return ""
+		}
+	}
+	if m := movedValue.FindStringSubmatch(n.Value); m != nil {
+		return c.vars.app[m[1]]
+	}
+	return n.Value
 }
 
 // deployedWith reports whether the app's newest manifest matches a regular expression.

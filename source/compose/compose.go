@@ -45,12 +45,18 @@ type Options struct {
 	Had func(name, value string) (same, known bool)
 	// NotHTTP has the ports that were taken for HTTP and do not speak it, by the name of their service in the manifest.
 	NotHTTP map[string]int
+	// Local means that the app runs for a developer, on a rack that only this machine reaches.
+	Local bool
+	// Plain keeps the values of the Compose files in the manifest, which the user will edit.
+	Plain bool
 }
 
 // App is what Compose files describe.
 type App struct {
 	// File is the first Compose file, as the user would name it.
 	File string
+	// Files are all Compose files that were read.
+	Files []string
 	// Manifest is its text. It refers to variables, and has none of their values that could be secret.
 	Manifest string
 	// Set are the variables that the app needs for it, and does not have with these values.
@@ -192,7 +198,13 @@ func read(ctx context.Context, o Options) (*App, error) {
 	app := &App{
 		File: c.files[0].name, Data: c.data, Secret: c.vars.files, OnlyDatabases: len(c.databases) == len(c.services),
 	}
+	if !o.Plain {
+		c.moveValues()
+	}
 	app.Guessed = c.guessed
+	for _, f := range c.files {
+		app.Files = append(app.Files, f.name)
+	}
 	app.Set, app.Offered = c.vars.changes(), c.vars.toRemember()
 	app.Kept, app.Conflicts = c.vars.differences()
 	app.Env, app.Notes, app.Warnings = c.vars.environment(), c.notes, c.warnings

@@ -279,7 +279,7 @@ func (c *converter) resource(s types.ServiceConfig, d *database) {
 		switch rel, err := c.inside(v.Source); {
 		case !d.holdsData(v):
 			if p != nil && p.rel != "" && (p.volume == "" || c.isSent(p)) { // else it is empty, or reported
-				c.mountFiles(t, p, v)
+				c.mountFiles(t, s, p.rel, v)
 			}
 		case v.Type == types.VolumeTypeBind && err == nil:
 			c.data = appendNew(c.data, rel)

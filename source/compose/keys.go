@@ -56,9 +56,9 @@ var verdicts = sync.OnceValue(func() map[string]verdict {
 		S.stop_grace_period S.stop_signal S.sysctls S.tmpfs S.tty S.ulimits S.user S.volumes.type S.volumes.source
 		S.volumes.target S.volumes.read_only S.volumes.consistency S.volumes.bind S.volumes.volume.subpath
 		S.volumes.tmpfs.size S.volumes_from S.working_dir S.build.additional_contexts`)
-	add(noEffect, "the rack has its own router, and no other program reads them",
-		`S.labels S.label_file S.annotations S.deploy.labels S.build.labels S.volumes.volume.labels networks.*.labels
-		volumes.*.labels secrets.*.labels configs.*.labels`)
+	add(taken, "", `S.labels S.label_file S.deploy.labels`) // see guardOf
+	add(noEffect, "no program on a rack reads them", `S.annotations S.build.labels S.volumes.volume.labels
+		networks.*.labels volumes.*.labels secrets.*.labels configs.*.labels`)
 	add(noEffect, "the rack keeps the logs, see: slipway logs", `S.logging S.attach`)
 	add(noEffect, "each deployment looks the image up, for the platform of the nodes",
 		`S.pull_policy S.pull_refresh_after S.platform S.build.pull S.build.platforms`)

@@ -97,7 +97,8 @@ func TestTakenKeysChangeTheResult(t *testing.T) {
 	without := result("image", "web")
 	for pattern, v := range verdicts() {
 		key, ok := strings.CutPrefix(pattern, "services.*.")
-		if !ok || v.kind != taken || strings.Contains(key, ".") || key == "expose" { // all ports are open to other services
+		withURL := key == "expose" || strings.HasPrefix(key, "label") // they matter only to a service that gets a URL
+		if !ok || v.kind != taken || strings.Contains(key, ".") || withURL {
 			continue
 		}
 		if examples[key] == "" || result(key, examples[key]) == without {

@@ -26,6 +26,10 @@ type memory struct {
 	TCP map[string][]uint32 `yaml:"tcp,omitempty"`
 	// Closed means that the services that publish nothing get an empty allow list, see closeToOthers.
 	Closed bool `yaml:"closed,omitempty"`
+	// LocalURLs has the ports that version 0.6.0 gave a URL although only the host could reach them, by service. They
+	// keep it. ListsLocalURLs is false in the manifests of that version.
+	LocalURLs      map[string]uint32 `yaml:"localURLs,omitempty"`
+	ListsLocalURLs bool              `yaml:"listsLocalURLs,omitempty"`
 
 	// The rest of the manifest has these: the port with a URL of each service, and which run once.
 	urls map[string]string
@@ -69,6 +73,7 @@ func recall(manifest string) *memory {
 	}
 	m.Files, m.Closed = read.Files, read.Closed
 	maps.Copy(m.TCP, read.TCP)
+	m.LocalURLs, m.ListsLocalURLs = read.LocalURLs, read.ListsLocalURLs
 	var services map[string]struct {
 		Port     string
 		Once     bool

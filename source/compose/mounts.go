@@ -74,7 +74,7 @@ func (c *converter) writeMounts(t *draft.Table, s types.ServiceConfig) {
 			c.mountVolume(t, p.volume, v)
 			c.writeSource(p.volume)
 		default:
-			c.mountFiles(t, p, v)
+			c.mountFiles(t, s, p.rel, v)
 		}
 	}
 	for _, entry := range s.Tmpfs {
@@ -155,14 +155,6 @@ func (c *converter) mountVolume(t *draft.Table, volume string, v types.ServiceVo
 		entry += ":ro"
 	}
 	t.Add("volumes", draft.Scalar(entry))
-}
-
-// mountFiles mounts files of the release. A mount that is not read-only is a copy that the process can write to,
-// because the entrypoints of databases change the owner of their settings.
-func (c *converter) mountFiles(t *draft.Table, p *hostPath, v types.ServiceVolumeConfig) {
-	if mount := mountConfig(t, c.config(p.rel, "file", p.rel), v.Target); !v.ReadOnly {
-		mount.Flag("writable", true)
-	}
 }
 
 // mountConfigs mounts what a service has under configs.

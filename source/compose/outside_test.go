@@ -5,13 +5,6 @@ import (
 	"testing"
 )
 
-func TestAnUnclearSiteIsNotGuessed(t *testing.T) {
-	const text = `services:
-  logs: {image: logs, ports: ["127.0.0.1:5140:5140", "127.0.0.1:9001:9001"]}
-  node: {image: node, ports: ["127.0.0.1:8999:8999"]}`
-	contains(t, failure(t, Options{Dir: project(t, text)}), "8999 of node", "app_protocol: http")
-}
-
 func TestAnUnclearAddressOnLocalhostIsAWarning(t *testing.T) {
 	for value, warned := range map[string]bool{
 		"http://127.0.0.1:3000": true, "http://localhost:3000": false, "http://localhost:9": false, "$SERVICE_URL": false,

@@ -138,7 +138,7 @@ func (c *converter) decide(p *hostPath) {
 	case found.missing && (wasFiles || fileName.MatchString(path.Base(p.rel))):
 		c.reportMissing(at, p)
 	case !p.written && (wasFiles || above == "" && (found.isFile || found.fits() || found.tracked)):
-		c.sendFiles(at, p)
+		c.memory.Files = appendNew(c.memory.Files, p.key())
 	default:
 		if why, remedy := c.whyNotKept(p, found, wasFiles); why != "" {
 			c.problem(c.in(p.writer, "volumes", p.writes), "service %s: what it writes to %s cannot be kept, because %s. "+
@@ -151,20 +151,6 @@ func (c *converter) decide(p *hostPath) {
 
 func (c *converter) reportMissing(at place, p *hostPath) {
 	c.problem(at, "service %s: %s does not exist; create it, or get it from whoever has deployed this app", p.service, p.key())
-}
-
-// sendFiles makes a path files of the release.
-func (c *converter) sendFiles(at place, p *hostPath) {
-	c.memory.Files = appendNew(c.memory.Files, p.key())
-	c.warnOfEnvFiles(at, p)
-}
-
-func (c *converter) warnOfEnvFiles(at place, p *hostPath) {
-	for _, file := range c.vars.files {
-		if p.rel == "." || below(file, p.rel) {
-			c.warn(at, "%s is mounted with %s, and so is stored UNENCRYPTED; if it has secrets, move it out", file, p.key())
-		}
-	}
 }
 
 func (c *converter) noteVolume(at place, p *hostPath, hasFiles bool) {

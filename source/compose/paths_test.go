@@ -81,15 +81,6 @@ func TestADatabaseStaysWhatItIs(t *testing.T) {
 	equal(t, deploy(t, resource.next(mirrored)).Services, []string{"resource db"})
 }
 
-func TestAMountedEnvFileIsNamed(t *testing.T) {
-	d := deploy(t, Options{Dir: project(t, `services:
-  web: {image: web, env_file: config/web.env, volumes: ["./config:/config:ro"]}
--- config/web.env --
-KEY=secret
-`)})
-	d.says(t, "config/web.env is mounted with ./config, and so is stored UNENCRYPTED")
-}
-
 func TestAVolumeBesideTheDataOfPostgresIsKept(t *testing.T) {
 	d := deploy(t, Options{Dir: project(t, `services:
   db:

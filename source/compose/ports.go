@@ -99,93 +99,56 @@ func mainPort(ports []port, may func(port) bool) (main port) {
 	return main
 }
 
-// chooseURLs returns the port with a URL for each service that has one. Ports that are private get one only if the
-// file has no public port for HTTP: then it is written for a reverse proxy on the host, which the router replaces.
-func (c *converter) chooseURLs() map[string]port {
-	urls := c.urlsAmong(func(_ types.ServiceConfig, p port) bool { return !p.private })
-	if len(urls) > 0 {
-		return urls
-	}
-	urls = c.urlsAmong(func(s types.ServiceConfig, p port) bool {
-		return p.declared() && !backend.MatchString(c.vars.value(s.Image)) ||
-			c.memory.urls[c.names[s.Name]] == strconv.Itoa(int(p.Target))
-	})
-	if len(urls) > 0 {
-		return urls
-	}
-	return c.guessURL()
-}
-
-// urlsAmong returns the main port of each service, among those that may get a URL.
-func (c *converter) urlsAmong(may func(types.ServiceConfig, port) bool) map[string]port {
-	urls := map[string]port{}
-	for _, s := range c.services {
-		if c.databases[s.Name] != nil || c.runsOnce(s) {
-			continue
-		}
-		stores := storesData(c.vars.value(s.Image))
-		if p := mainPort(c.portsOf(s), func(p port) bool { return may(s, p) && (!stores || p.declared()) }); p.Target != 0 {
-			urls[s.Name] = p
-		}
-	}
-	return urls
-}
-
-// guessURL returns the private port that is the site, if only one can be. A wrong guess would publish an API that has
-// no login.
-func (c *converter) guessURL() (urls map[string]port) {
-	for _, least := range []int{3, 1} {
-		var could []string
-		urls = c.urlsAmong(func(s types.ServiceConfig, p port) bool {
-			own, _ := s.Extensions[extension].(map[string]any)
-			image := c.vars.value(s.Image)
-			may := p.rank() >= least && !backend.MatchString(image) && !storesData(image) && own["internal"] != true
-			if may {
-				could = appendNew(could, fmt.Sprintf("%d of %s", p.Target, s.Name))
-			}
-			return may
-		})
-		if len(could) > 1 {
-			c.problem(c.in(sortedKeys(urls)[0], "ports"), "all ports are published only on this machine, and the site could "+
-				"be %s. Write its port in the long form with app_protocol: http, which makes it public. For an app without "+
-				"a URL, give these services %s: {internal: true}", strings.Join(could, " or "), extension)
-		}
-		if len(could) > 0 {
-			break
-		}
-	}
-	return urls
-}
-
 // publish writes the URLs and the balancers, and says what became of each port.
 func (c *converter) publish() {
-	urls := c.chooseURLs()
+	sites, urls := c.findSites(), map[string]port{}
 	for _, s := range c.services {
-		var fates []string
-		say, main := c.note, urls[s.Name]
-		for _, p := range c.portsOf(s) {
-			fates = appendNew(fates, c.publishPort(s, p, main))
+		found, has := sites[s.Name]
+		if has {
+			c.protect(s, found)
 		}
-		c.writeDockerDefaults(s, main.Target != 0)
-		const most = 12 // a range has hundreds
-		if len(fates) > most {
-			fates = append(fates[:most], fmt.Sprintf("and so on for %d more", len(fates)-most))
+		if found.published() && found.Target != 0 {
+			urls[s.Name] = found.port
+			c.writeURL(s, found.port)
 		}
-		if main.private && !main.declared() || c.hasBalancer(s) {
-			say = c.warn
-		}
-		if len(fates) > 0 {
-			say(c.in(s.Name, "ports"), "service %s: %s", s.Name, strings.Join(fates, "; "))
-		}
-		if main.Target != 0 && !main.declared() {
-			c.guessed[c.names[s.Name]] = int(main.Target)
-		}
+		c.writeDockerDefaults(s, hasKey(urls, s.Name))
+		c.publishPorts(s, found)
 	}
-	if len(urls) == 0 && len(c.databases) < len(c.services) {
-		c.note(place{}, "no service has a URL, because none publishes a port for HTTP; to give one a URL, add ports: [PORT]")
-	}
+	c.noteNoURL(sites)
 	c.replaceLocalhost(urls)
 	c.warnOfLocalhost(urls)
+}
+
+func (c *converter) writeURL(s types.ServiceConfig, p port) {
+	t := c.top.Table("services").Table(c.names[s.Name])
+	t.Number("port", int64(p.Target))
+	if p.scheme() != "http" {
+		t.Text("port", fmt.Sprintf("%s:%d", p.scheme(), p.Target))
+	}
+	if health := t.Table("health"); !health.Has("command") {
+		health.Flag("tcp", true)
+	}
+	if !p.declared() && !p.private {
+		c.guessed[c.names[s.Name]] = int(p.Target)
+	}
+}
+
+func (c *converter) publishPorts(s types.ServiceConfig, found site) {
+	var fates []string
+	for _, p := range c.portsOf(s) {
+		fates = appendNew(fates, c.publishPort(s, p, found))
+	}
+	const most = 12 // a range has hundreds
+	if len(fates) > most {
+		fates = append(fates[:most], fmt.Sprintf("and so on for %d more", len(fates)-most))
+	}
+	say := c.note
+	if c.hasBalancer(s) {
+		say = c.warn
+	}
+	if len(fates) > 0 {
+		say(c.in(s.Name, "ports"), "service %s: %s", s.Name, strings.Join(fates, "; "))
+	}
 }
 
 func balancerOf(service, protocol string) string {
@@ -200,8 +163,9 @@ func (c *converter) hasBalancer(s types.ServiceConfig) bool {
 	return c.top.HasIn("balancers", name) || c.top.HasIn("balancers", balancerOf(name, "udp"))
 }
 
-// publishPort writes one port, and returns what became of it. main is the port of the service that has a URL.
-func (c *converter) publishPort(s types.ServiceConfig, p, main port) string {
+// publishPort writes the balancer of one port, if it gets one, and returns what became of the port.
+func (c *converter) publishPort(s types.ServiceConfig, p port, main site) string {
+	isMain := p.Target == main.Target && p.Protocol == main.Protocol
 	name, what := c.names[s.Name], fmt.Sprintf("port %d", p.Target)
 	if p.Protocol != "tcp" {
 		what += "/" + p.Protocol
@@ -211,27 +175,19 @@ func (c *converter) publishPort(s types.ServiceConfig, p, main port) string {
 		return what + " is not published; reach it with: slipway resources proxy " + name
 	case c.runsOnce(s):
 		return what + " is not published, because the service runs once"
-	case p.Target == main.Target && p.Protocol == main.Protocol:
-		t := c.top.Table("services").Table(name)
-		t.Number("port", int64(p.Target))
-		if main.scheme() != "http" {
-			t.Text("port", fmt.Sprintf("%s:%d", main.scheme(), p.Target))
-		}
-		if health := t.Table("health"); !health.Has("command") {
-			health.Flag("tcp", true)
-		}
-		if main.private {
-			return fmt.Sprintf("%s gets a PUBLIC URL, although it was published only on %s, as for a reverse proxy "+
-				"(to keep it private, add %s: {internal: true})", what, main.HostIP, extension)
-		}
+	case isMain && main.published() && c.memory.LocalURLs[name] != 0:
+		return fmt.Sprintf("%s keeps its URL (to make it private, add %s: {internal: true})", what, extension)
+	case isMain && main.published():
 		return what + " gets a URL"
+	case isMain && main.wanted:
+		return fmt.Sprintf("%s stays private (slipway ps proxy %s:%d)", what, name, p.Target)
 	case p.HostIP == "" && p.AppProtocol == "" &&
 		(storesData(c.vars.value(s.Image)) || c.memory.Closed && slices.Contains(databasePorts, p.Target)):
 		return fmt.Sprintf("%s is a database's and stays private (slipway ps proxy %s:%d); to publish it, write 0.0.0.0:%d:%d",
 			what, name, p.Target, p.listen, p.Target)
 	case p.private:
 		return fmt.Sprintf("%s was published only on %s and stays private (slipway ps proxy %s:%d)", what, p.HostIP, name, p.Target)
-	case p.listen == 443 && p.Protocol == "tcp" && main.Target != 0:
+	case p.listen == 443 && p.Protocol == "tcp" && main.published():
 		return what + " is not published: the router answers HTTPS, and passes plain HTTP on. If the service redirects " +
 			"that to HTTPS, or orders certificates, turn this off or publish the service behind it instead"
 	case p.listen == 80 || p.listen == 443:

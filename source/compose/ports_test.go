@@ -14,7 +14,9 @@ func TestWhatAPortBecomes(t *testing.T) {
 		`{a: {image: dns, ports: ["53:53", "53:53/udp"]}}`:                                       "a 53>53/tcp, a 53>53/udp",
 		`{a: {image: web, ports: ["2283"]}}`:                                                     "a http:2283",
 		`{a: {image: web, ports: [{target: 80, published: "81", app_protocol: tcp}]}}`:           "a 81>80/tcp",
-		`{a: {image: web, ports: ["127.0.0.1:2368:2368"]}}`:                                      "a http:2368",
+		`{a: {image: web, ports: ["127.0.0.1:2368:2368"]}}`:                                      "",
+		`{a: {image: web, ports: ["[::1]:80:80"], x-slipway: {domain: a.example}}}`:              "a http:80",
+		`{a: {image: web, ports: [{target: 80, host_ip: 127.0.0.1, app_protocol: http}]}}`:       "a http:80",
 		`{a: {image: web, ports: ["127.0.0.1:22:22", "10.0.0.1:53:53/udp"]}}`:                    "",
 		`{a: {image: "elasticsearch:8", ports: ["127.0.0.1:9200:9200"]}}`:                        "",
 		`{a: {image: adminer, ports: ["[::1]:8080:8080"]}}`:                                      "",
@@ -24,7 +26,7 @@ func TestWhatAPortBecomes(t *testing.T) {
 		`{a: {image: "zulip/zulip-postgresql:14", ports: ["5432:5432"]}}`:                        "",
 		`{a: {image: redis, ports: ["6379:6379"]}}`:                                              "",
 		`{a: {image: a, ports: ["80:80"]}, b: {image: b, ports: ["127.0.0.1:81:80"]}}`:           "a http:80",
-		`{a: {image: a, ports: ["127.0.0.1::8001"]}, b: {image: b, ports: ["127.0.0.1::8000"]}}`: "b http:8000",
+		`{a: {image: a, ports: ["127.0.0.1::8001"]}, b: {image: b, ports: ["127.0.0.1::8000"]}}`: "",
 		`{a: {image: a, ports: ["127.0.0.1::80"], x-slipway: {internal: true}}}`:                 "",
 	} {
 		d := deploy(t, Options{Dir: project(t, "services: "+services+"\n")})
@@ -34,9 +36,6 @@ func TestWhatAPortBecomes(t *testing.T) {
 				public = append(public, fmt.Sprintf("%s %s:%d", s.Name, s.Port.Scheme, s.Port.Number))
 				if !s.Health.TCP {
 					t.Errorf("%s: the check is not one of the port", services)
-				}
-				if strings.Contains(services, "127.") && !strings.Contains(services, `"80:80"`) {
-					d.says(t, "PUBLIC URL")
 				}
 			}
 			for _, b := range s.Balancers {
@@ -48,4 +47,45 @@ func TestWhatAPortBecomes(t *testing.T) {
 		}
 		d.says(t, "service a: port ")
 	}
+}
+
+const onLoopback = `services:
+  logs: {image: logs, ports: ["127.0.0.1:5140:5140"]}
+  web: {image: web, ports: ["127.0.0.1:8000:8000"]}
+`
+
+func (d deployed) urls() (names []string) {
+	for _, s := range d.loaded.Specs() {
+		if s.Routed() {
+			names = append(names, fmt.Sprintf("%s:%d", s.Name, s.Port.Number))
+		}
+	}
+	return names
+}
+
+func TestAPortOnLoopbackStaysPrivate(t *testing.T) {
+	dir := project(t, onLoopback)
+	d := deploy(t, Options{Dir: dir})
+	equal(t, d.urls(), nil)
+	equal(t, d.Warnings, []string{"compose.yaml:3: the app has no URL, because it publishes no HTTP port to the world; " +
+		"to publish service web, add x-slipway: {domain: HOST}, or remove 127.0.0.1 from its port"})
+
+	public := deploy(t, Options{Dir: project(t, strings.Replace(onLoopback, "127.0.0.1:8000", "8000", 1))})
+	equal(t, public.urls(), []string{"web:8000"})
+	equal(t, deploy(t, public.next(dir)).urls(), nil)
+
+	developer := deploy(t, Options{Dir: dir, Local: true})
+	equal(t, developer.urls(), []string{"logs:5140", "web:8000"})
+	equal(t, deploy(t, developer.next(dir)).urls(), nil)
+}
+
+// publishedByOlder is what version 0.6.0 made of onLoopback.
+const publishedByOlder = "services: {logs: {image: logs}, web: {image: web, port: 8000}}\nx-compose: {closed: true}\n"
+
+func TestALiveAppKeepsItsURLOnLoopback(t *testing.T) {
+	dir := project(t, onLoopback)
+	d := deploy(t, Options{Dir: dir, Previous: publishedByOlder})
+	equal(t, d.urls(), []string{"web:8000"})
+	equal(t, d.Warnings, nil)
+	equal(t, deploy(t, d.next(dir)).urls(), []string{"web:8000"})
 }

@@ -32,7 +32,7 @@ type reference struct {
 // markedKeys are the keys of a service that keep their variables in the manifest.
 var markedKeys = []string{
 	"environment.*", "command.*", "entrypoint.*", "healthcheck.test", "healthcheck.test.*", "image", "user", "hostname",
-	"working_dir", "build.args.*", "post_start.*.command.*", "pre_stop.*.command.*",
+	"working_dir", "build.args.*", "post_start.*.command.*", "pre_stop.*.command.*", "labels.*", "deploy.labels.*",
 }
 
 // commandKeys are those that may hold a whole command line.

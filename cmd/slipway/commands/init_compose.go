@@ -18,6 +18,7 @@ import (
 // they have only the databases of an app that is built from the source, or if they are refused.
 func (s CLI) initFromCompose(ctx context.Context, r source.Request) (done bool, err error) {
 	dir := r.Dir
+	r.WritesManifest = true
 	m, err := s.read(ctx, r)
 	if err == nil && m.Compose.OnlyDatabases {
 		return false, nil

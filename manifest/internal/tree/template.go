@@ -92,6 +92,31 @@ func (t Template) Names() (names []string) {
 	return names
 }
 
+// ReplaceText writes a template with something else for its plain parts, which include the defaults of its variables.
+func (t Template) ReplaceText(replace func(string) string) string {
+	var out, plain strings.Builder
+	flush := func() {
+		if plain.Len() > 0 {
+			out.WriteString(replace(plain.String()))
+			plain.Reset()
+		}
+	}
+	for _, p := range t {
+		if !p.is {
+			plain.WriteString(p.text)
+			continue
+		}
+		flush()
+		if p.operator == "" || strings.HasSuffix(p.operator, "?") {
+			out.WriteString("${" + p.text + "}")
+		} else {
+			out.WriteString("${" + p.name + p.operator + p.word.ReplaceText(replace) + "}")
+		}
+	}
+	flush()
+	return out.String()
+}
+
 // Expand returns the text with the values of its variables. Values are not expanded again. It stops soon after the text
 // has become longer than TextMax.
 func (t Template) Expand(lookup Lookup) (text string, gaps []Gap) {
