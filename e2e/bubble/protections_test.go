@@ -22,7 +22,7 @@ func TestAWhitelistCannotLoseItsVariable(t *testing.T) {
 		r.fails(api.CodeInvalid, needs)(r.CreateBuild(r.ctx, "shop", client.Build{Manifest: forTheOffice}))
 		succeeded(r, r.deploy("shop", bare(1, "")))
 		succeeded(r, r.set("shop", map[string]string{"OFFICE": "192.0.2.0/24"}))
-		succeeded(r, r.deploy("shop", forTheOffice))
+		r.deployImages("shop", forTheOffice, "web") // a clone needs images in the registry
 
 		for _, line := range []string{
 			"slipway env unset OFFICE --promote -a shop", "slipway env unset OFFICE -a shop",
@@ -33,7 +33,9 @@ func TestAWhitelistCannotLoseItsVariable(t *testing.T) {
 		}
 		r.types("slipway env shared set RANGES=192.0.2.0/24")
 		r.types("slipway env set OFFICE=@shared:RANGES --promote -a shop")
-		_, _ = r.tries("slipway env shared set RANGES=,") // whether it is stored or not, the route must not change
+		if _, err := r.tries("slipway env shared set RANGES=,"); err == nil {
+			t.Error("a shared value without addresses was deployed")
+		}
 		office := []string{"192.0.2.0/24"}
 		r.awaitTable("the lists of the service and its balancer", func(table api.RouteTable) bool {
 			return len(table.Routes) == 1 && slices.Equal(table.Routes[0].Whitelist, office) &&

@@ -110,11 +110,11 @@ func (r *Report) Instead(path, advice string) { r.instead = values.With(r.instea
 
 // Found returns the problems and warnings in order of the lines, and how many more problems there are.
 func (r *Report) Found() (problems, warnings []Finding, more int) {
-	warnings = slices.Concat(r.refusals, r.warnings)
-	for _, all := range [][]Finding{r.problems, warnings} {
+	nonfatal := slices.Concat(r.refusals, r.warnings)
+	for _, all := range [][]Finding{r.problems, nonfatal} {
 		slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Compare(a.Line, b.Line) })
 	}
-	return r.problems, slices.Compact(warnings), r.more
+	return r.problems, slices.Compact(nonfatal), r.more
 }
 
 // Ineffective returns the paths of the attributes without an effect, without those below others. For some, it returns

@@ -183,6 +183,8 @@ func (e *expansion) addVariable(p piece) {
 	case operator == "+" && set, operator == "-" && !set:
 		e.add(p.word)
 	case operator == "+":
+	case set && operator == "-" && p.text == p.name+p.operator: // ${NAME:-} may be blank
+		e.text.WriteString(value)
 	case set:
 		e.fill(p.name, value)
 	case operator == "?":
