@@ -282,6 +282,7 @@ func (o *Options) describeMachine(ctx context.Context) (machine api.Node, err er
 	machine.Attributes[api.AttributePrivileged] = strconv.FormatBool(o.Privileged)
 	machine.Attributes[api.AttributeLevel] = api.CurrentLevel.String()
 	machine.Attributes[api.AttributeUserNamespaces] = strconv.FormatBool(o.UserNamespaces)
+	machine.Attributes[api.AttributeKernelWireGuard] = strconv.FormatBool(network.KernelHasWireGuard())
 	machine.Attributes[api.AttributeAppArmor] = strconv.FormatBool(o.Build.AppArmor != "")
 	if o.Name != "" {
 		machine.Name = o.Name

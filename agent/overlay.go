@@ -139,7 +139,7 @@ func (n *Node) encryption(peers []*pb.Peer) network.Encryption {
 		if err != nil && len(p.Wireguard) > 0 {
 			n.agent.log.Error("node has an invalid report of WireGuard", "node", p.Node, "err", err)
 		}
-		e.Nodes[api.NodeID(p.Node)] = network.Member{WireGuard: report, Down: p.Down}
+		e.Nodes[api.NodeID(p.Node)] = network.Member{WireGuard: report, Down: p.Down, Silent: p.Silent}
 	}
 	return e
 }

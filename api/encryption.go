@@ -13,6 +13,14 @@ const (
 	EncryptionStopping EncryptionPhase = "stopping" // send plain, accept both
 )
 
+// EncryptionTesting is the phase in which an upgraded rack finds out whether it can switch by itself. Nodes exchange
+// handshakes, and otherwise work as in EncryptionOff.
+const EncryptionTesting EncryptionPhase = "testing"
+
+// AttributeKernelWireGuard is the node attribute that is "true" if the kernel has WireGuard, and "false" if it does
+// not. Agents before version 0.7.0 do not report it.
+const AttributeKernelWireGuard = "kernel.wireguard"
+
 // Wanted reports whether the phase is EncryptionOn or leads there.
 func (p EncryptionPhase) Wanted() bool { return p == EncryptionStarting || p == EncryptionOn }
 
@@ -31,6 +39,11 @@ type WireGuard struct {
 	Problem string `json:"problem,omitempty"`
 	// Links has the other nodes whose link is not the zero value.
 	Links map[NodeID]WireGuardLink `json:"links,omitempty"`
+}
+
+// Reaches reports whether the node encrypts, and has a working session with another. w may be nil.
+func (w *WireGuard) Reaches(other NodeID) bool {
+	return w != nil && w.Phase != EncryptionOff && w.Problem == "" && !w.Links[other].Unreached
 }
 
 // WireGuardLink is how a node reaches another. The zero value means: encrypted, directly, at its own address.

@@ -11,7 +11,7 @@ type Paths struct {
 // BrokenPath is the way to a node that loses packets.
 type BrokenPath struct {
 	To NodeID `json:"to,omitempty" since:"13"`
-	// Port is the UDP port of the overlay; 0 if the packets take a direct route.
+	// Port is the UDP port of WireGuard or the overlay; 0 if the packets take a direct route.
 	Port uint16 `json:"port,omitempty" since:"13"`
 	// Size is that of the packets that are lost on the link, in bytes, if small ones arrive; otherwise 0.
 	Size int `json:"size,omitempty" since:"13"`

@@ -17,6 +17,7 @@ import (
 	"slipway/server/steps/canary"
 	"slipway/server/steps/drain"
 	"slipway/server/steps/edge"
+	"slipway/server/steps/encryption"
 	"slipway/server/steps/ingress"
 	"slipway/server/steps/liveness"
 	"slipway/server/steps/operations"
@@ -38,7 +39,7 @@ func (d *Decider) allSteps() []step {
 	return []step{d.conditions.Step, d.moveCanaries, drain.Volumes, builds.Step, rollout.Step, timers.Step,
 		backups.Step, backups.Volumes, backups.Restores, operations.Step, updates.Step,
 		d.unplaced.Step, turns.Step, ingress.Step, edge.Float, d.schedule, d.runJobs, d.displace, d.spread,
-		rotation.Step, reap.Expire, reap.Step, reap.Purge, reap.PurgeGenerations}
+		rotation.Step, encryption.Step, reap.Expire, reap.Step, reap.Purge, reap.PurgeGenerations}
 }
 
 // batchMax is how many commands are proposed before the loop waits for their results. It limits how far the log can be

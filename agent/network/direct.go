@@ -154,8 +154,8 @@ func liveNeighbours() (map[netip.Addr]bool, error) {
 }
 
 // probe sends each peer a packet for one of its processes: the smallest one, or one of a size in bytes. With the mark,
-// it takes the direct route. The source address is the gateway, which networks that filter by source drop. With a TTL
-// of 1, the peer's kernel cannot forward the packet and replies with an ICMP error, whatever the version of its agent.
+// it takes the direct route. The source address is the gateway, which networks that filter by source drop. The TTL
+// expires at the peer, whose kernel replies with an ICMP error, whatever the version of its agent.
 func (n *Network) probe(peers []Peer, mark, size int) (answered map[netip.Addr]bool, err error) {
 	const headers = 28 // of IPv4 and UDP
 	payload := make([]byte, max(0, size-headers))
@@ -166,7 +166,7 @@ func (n *Network) probe(peers []Peer, mark, size int) (answered map[netip.Addr]b
 	defer unix.Close(fd)
 	err = errors.Join(
 		unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_MARK, mark),
-		unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_TTL, 1), unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_RECVERR, 1),
+		unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_RECVERR, 1),
 		unix.Bind(fd, &unix.SockaddrInet4{Addr: n.Gateway().As4()}),
 	)
 	if err != nil {
@@ -174,6 +174,9 @@ func (n *Network) probe(peers []Peer, mark, size int) (answered map[netip.Addr]b
 	}
 	answered = map[netip.Addr]bool{}
 	for _, p := range peers {
+		if err := unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_TTL, n.hopsTo(p)); err != nil {
+			return nil, err
+		}
 		to := &unix.SockaddrInet4{Port: discard, Addr: p.Subnet.Addr().Next().Next().As4()}
 		if unix.Sendto(fd, payload, 0, to) != nil {
 			// A pending socket error makes Sendto fail once, without sending. If it fails again, there is no route to

@@ -41,7 +41,8 @@ type Encryption struct {
 // Member is a node of the encrypted network, with its last report.
 type Member struct {
 	api.WireGuard
-	Down bool `json:"down,omitempty"`
+	Down   bool `json:"down,omitempty"`
+	Silent bool `json:"silent,omitempty"` // the servers do not hear it
 }
 
 // works reports whether a node can be expected to answer a handshake.
@@ -137,7 +138,8 @@ func (e Encryption) plan(
 			// What was reported stays true for an agent that has just started.
 			Silent: !t.tried.IsZero() && (now.Sub(t.tried) >= directMax || e.apart(e.Self, id)),
 		}
-		t.link.Plain = e.Phase == api.EncryptionStopping || e.Phase == api.EncryptionStarting && !reached && t.link.Via == ""
+		t.link.Plain = e.Phase == api.EncryptionStopping || e.Phase == api.EncryptionTesting ||
+			e.Phase == api.EncryptionStarting && !reached && t.link.Via == ""
 		out[id] = t
 	}
 	return out

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -229,9 +230,103 @@ func TestKeysComeAndGo(t *testing.T) {
 	if info, err := os.Stat(file); err != nil || info.Mode() != 0o600 || two.WireGuard().Key == old {
 		t.Errorf("the key is the old one, or others can read it: %v, %v", info, err)
 	}
-	one.set(nil)
+	one.set([]Peer{{Node: "n9", Addr: netip.MustParseAddr("10.99.0.99"), Subnet: netip.MustParsePrefix("10.88.99.0/24")}})
 	if device, err := one.readTunnel(); err != nil || len(device.Peers) > 0 {
 		t.Errorf("peers are left: %v", err)
+	}
+}
+
+// TestANodeAlonePaysNothing: without peers there is no device, no process and no smaller MTU. A process from that time
+// sends packets of full size, encrypted, after another node has joined.
+func TestANodeAlonePaysNothing(t *testing.T) {
+	t.Parallel()
+	both := machines(t, 2, DirectAuto)
+	one, two := both[0], both[1]
+	m := newMesh(t, both[:1])
+	checkAlone := func(when string) {
+		t.Helper()
+		if w := one.WireGuard(); w.Phase != on || w.Problem != "" || strings.Contains(one.state(), one.tunnel.name+":") {
+			t.Fatalf("%s: report %+v, and:\n%s", when, w, one.state())
+		}
+		if c := one.cfg.WireGuard.Process.(*child); c.cmd != nil && c.cmd.ProcessState == nil {
+			t.Errorf("%s: wireguard-go runs", when)
+		}
+	}
+	m.enter(on)
+	a := one.process("pone")
+	if checkAlone("at first"); mtuOf(t, a.NetNS, "eth0") != 1500 {
+		t.Errorf("a process has MTU %d", mtuOf(t, a.NetNS, "eth0"))
+	}
+
+	two.cfg.Rack, two.cfg.Name = one.cfg.Rack, two.cfg.Name+"1"
+	two.cfg.WireGuard.KeyFile, two.cfg.WireGuard.Process = filepath.Join(t.TempDir(), "key"), &child{ns: two.ns}
+	two.open()
+	m.hosts = both
+	plain := one.readable(func() {
+		m.enter(on)
+		b := two.process("ptwo")
+		talk(t, "after the join", connect(t, a.NetNS, b.Addr.String()+":80", a.Addr),
+			connect(t, b.NetNS, a.Addr.String()+":80", b.Addr))
+	})
+	if mtu := mtuOf(t, a.NetNS, "eth0"); plain || mtu != 1420 {
+		t.Errorf("after the join: plain text %t, MTU %d", plain, mtu)
+	}
+
+	m.hosts = both[:1]
+	m.enter(on)
+	checkAlone("after the other node has left")
+}
+
+// TestTheTestChangesNoTraffic: nodes find out whether their port is open, while packets keep their routes and size.
+func TestTheTestChangesNoTraffic(t *testing.T) {
+	need.Time(t)
+	t.Parallel()
+	m := newMesh(t, machines(t, 2, DirectAuto))
+	one, two := m.hosts[0], m.hosts[1]
+	a, b := one.process("pone"), two.process("ptwo")
+	c := connect(t, a.NetNS, b.Addr.String()+":80", a.Addr)
+	commands(t, two.ns, "nft add table ip t", "nft add chain ip t in { type filter hook input priority 0 ; }",
+		"nft add rule ip t in udp dport 7425 drop")
+	m.until(api.EncryptionTesting, func(i int, w *api.WireGuard) bool { return w.Problem == "" && !w.Reaches(idOf(1-i)) })
+	talk(t, "with a closed port", c)
+	commands(t, two.ns, "nft delete table ip t")
+	m.enter(api.EncryptionTesting)
+	if !one.readable(func() { talk(t, "with an open port", c) }) || mtuOf(t, a.NetNS, "eth0") != 1450 {
+		t.Error("the test has changed the route or the MTU")
+	}
+
+	received := func() int64 { return two.tunnel.sessions[one.tunnel.key.PublicKey()].received }
+	before := received()
+	one.do(func() error { one.nudge(); return nil })
+	eventually(t, "a packet that keeps the session alive", func() string {
+		m.tell(1, api.EncryptionTesting)
+		return fmt.Sprint(received() > before)
+	}, "true")
+	m.enter(starting, on)
+	if one.readable(func() { talk(t, "after the switch", c) }) {
+		t.Error("plain text after the switch")
+	}
+}
+
+func TestCheckConnected(t *testing.T) {
+	unreached := map[api.NodeID]api.WireGuardLink{"b": {Unreached: true}}
+	for _, c := range []struct {
+		phase api.EncryptionPhase
+		own   api.WireGuard
+		other Member
+		want  string
+	}{
+		{on, api.WireGuard{Phase: on}, Member{}, "<nil>"},
+		{on, api.WireGuard{}, Member{}, "open UDP port 7425"},
+		{on, api.WireGuard{Phase: on, Links: unreached}, Member{}, "open UDP port 7425"},
+		{on, api.WireGuard{Phase: on, Problem: "no TUN"}, Member{}, "no TUN"},
+		{on, api.WireGuard{Phase: on, Links: unreached}, Member{Silent: true}, "<nil>"},
+		{starting, api.WireGuard{Phase: starting, Links: unreached}, Member{}, "<nil>"},
+	} {
+		e := Encryption{Phase: c.phase, Self: "a", Nodes: map[api.NodeID]Member{"a": {WireGuard: c.own}, "b": c.other}}
+		if got := fmt.Sprint(e.checkConnected()); !strings.Contains(got, c.want) {
+			t.Errorf("%+v: %s", c, got)
+		}
 	}
 }
 
@@ -289,6 +384,10 @@ func TestNodesBehindNAT(t *testing.T) {
 	if all[0].readable(func() { talk(t, "behind NAT", open...) }) {
 		t.Error("plain text on the link")
 	}
+	eventually(t, "an answer to the test packet that is relayed", func() string {
+		all[1].do(func() error { return all[1].testPaths(time.Now()) })
+		return fmt.Sprint(len(all[1].pathWatch.suspects))
+	}, "0")
 	for _, h := range all {
 		h.open()
 	}

@@ -69,6 +69,18 @@ func (n *Network) underlayMTU() (int, error) {
 		"no link of this machine has the address %s, which other nodes would reach it by; start the agent with one that it has, or wait until it has that one", n.cfg.Underlay)
 }
 
+// processMTU returns the MTU of the processes, given that of the link to other nodes. When the first peer arrives,
+// resize lowers it in the processes that run.
+func (n *Network) processMTU(underlay int) int {
+	switch {
+	case n.tunnel.Phase == api.EncryptionOff, n.tunnel.Phase == api.EncryptionTesting:
+		return underlay - overhead
+	case n.needsTunnel():
+		return min(underlay, mtuUsual) - tunnelOverhead // peers may be anywhere
+	}
+	return underlay
+}
+
 // resizeSingleNode sets the MTU in a rack of one node, to that of the route to the internet.
 func (n *Network) resizeSingleNode() (err error) {
 	if n.mtu, err = internetMTU(); err != nil {

@@ -133,14 +133,13 @@ func (n *Network) Unreached() (subnets []netip.Prefix) {
 }
 
 // testPaths sends some peers a packet of full size on the route that processes use, and a small one if that is lost.
-// An encrypted network has the sessions of WireGuard instead.
 func (n *Network) testPaths(now time.Time) error {
 	n.mu.Lock()
-	peers, mtu, encrypted := n.peers, n.mtu, n.tunnel.Phase != api.EncryptionOff
+	peers, mtu := n.peers, n.mtu
 	n.mu.Unlock()
-	if len(peers) == 0 || encrypted {
+	if len(peers) == 0 {
 		n.pathWatch = pathWatch{}
-		if encrypted || n.Paths() != nil {
+		if n.Paths() != nil {
 			n.reportPaths(&api.Paths{})
 		}
 		return nil
@@ -158,8 +157,9 @@ func (n *Network) testPaths(now time.Time) error {
 	results := make([]pathResult, len(round))
 	for i, p := range round {
 		results[i] = pathResult{Peer: p, size: mtu, full: full[p.Addr], small: small[p.Addr]}
-		if !results[i].full && n.usesOverlay(p) {
-			results[i].port, results[i].size = n.cfg.Port, mtu+overhead
+		if !results[i].full {
+			port, headers := n.encapsulation(p)
+			results[i].port, results[i].size = port, mtu+headers
 		}
 	}
 	n.pathWatch.take(results, now)
@@ -173,9 +173,26 @@ func (n *Network) reportPaths(now *api.Paths) {
 	}
 }
 
-func (n *Network) usesOverlay(p Peer) bool {
+// encapsulation returns the UDP port to which the packets for a peer are sent, and how many bytes that adds to each.
+// Both are 0 on a direct route.
+func (n *Network) encapsulation(p Peer) (port uint16, headers int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	_, shared := n.onLink(p.Addr)
-	return !shared || n.cfg.Direct != DirectAlways && n.pathTo(p).overlay
+	if n.tunnel.carries(p) {
+		return cmp.Or(n.tunnel.peers[api.NodeID(p.Node)].endpoint.Port(), api.WireGuardPort), tunnelHeaders
+	}
+	if _, shared := n.onLink(p.Addr); !shared || n.cfg.Direct != DirectAlways && n.pathTo(p).overlay {
+		return n.cfg.Port, overhead
+	}
+	return 0, 0
+}
+
+// hopsTo returns how many nodes a packet for a process of a peer passes after this one.
+func (n *Network) hopsTo(p Peer) int {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.tunnel.carries(p) && n.tunnel.peers[api.NodeID(p.Node)].link.Via != "" {
+		return 2
+	}
+	return 1
 }

@@ -46,6 +46,34 @@ func TestBrokenPathsAreFound(t *testing.T) {
 	}
 }
 
+func TestBrokenPathsAreFoundWithEncryption(t *testing.T) {
+	need.Time(t)
+	t.Parallel()
+	for drop, want := range map[string]string{
+		"udp dport 7425": "&{[{n2 7425 0}]}", "iifname eth0 meta length > 1400": "&{[{n2 7425 1480}]}",
+	} {
+		t.Run(drop, func(t *testing.T) {
+			t.Parallel()
+			m := newMesh(t, machines(t, 2, DirectAuto))
+			one, two := m.hosts[0], m.hosts[1]
+			m.enter(on)
+			now := time.Now()
+			report := func() string {
+				now = now.Add(pathsEvery)
+				one.do(func() error { return one.testPaths(now) })
+				return fmt.Sprint(one.Paths())
+			}
+			commands(t, two.ns, "sysctl -q -w net.ipv4.icmp_ratelimit=0") // the rounds follow each other at once
+			eventually(t, "a sound path", report, "&{[]}")
+			commands(t, two.ns, "nft add table ip t", "nft add chain ip t in { type filter hook prerouting priority -500 ; }",
+				"nft add rule ip t in "+drop+" drop")
+			eventually(t, "the broken path", report, want)
+			commands(t, two.ns, "nft delete table ip t")
+			eventually(t, "the repaired path", report, "&{[]}")
+		})
+	}
+}
+
 func TestARoundIsSmallInALargeRack(t *testing.T) {
 	peers := make([]Peer, 1000)
 	for i := range peers {

@@ -100,10 +100,7 @@ func (n *Network) reroute() (err error) {
 	if err != nil {
 		return err
 	}
-	n.mtu = underlay - overhead
-	if n.tunnel.Phase != api.EncryptionOff {
-		n.mtu = min(underlay, mtuUsual) - tunnelOverhead // peers may be anywhere
-	}
+	n.mtu = n.processMTU(underlay)
 	if err := n.resize(); err != nil {
 		return err
 	}
@@ -119,7 +116,7 @@ func (n *Network) reroute() (err error) {
 	if err := n.applyForwarding(overlay, n.forwarding(overlay, shared, direct)); err != nil {
 		return unreachableError{err}
 	}
-	if n.tunnel.Phase == api.EncryptionOff {
+	if !n.needsTunnel() {
 		return n.dropTunnel()
 	}
 	return nil

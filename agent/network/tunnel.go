@@ -2,6 +2,8 @@ package network
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -9,8 +11,10 @@ import (
 	"reflect"
 	"slices"
 	"sync/atomic"
+	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
 	"golang.zx2c4.com/wireguard/wgctrl"
 	"golang.zx2c4.com/wireguard/wgctrl/wgtypes"
 
@@ -46,6 +50,9 @@ func (t *tunnel) carries(p Peer) bool {
 	return t.Phase != api.EncryptionOff && !t.peers[api.NodeID(p.Node)].link.Plain
 }
 
+// needsTunnel reports whether the node must have a device. Without other nodes there is nothing to encrypt.
+func (n *Network) needsTunnel() bool { return n.tunnel.Phase != api.EncryptionOff && len(n.peers) > 0 }
+
 // WireGuard returns the node's report, which nobody may change; nil if the node has no key. It never waits.
 func (n *Network) WireGuard() *api.WireGuard { return n.tunnel.report.Load() }
 
@@ -56,7 +63,7 @@ func (n *Network) Changed() <-chan struct{} { return n.tunnel.changed }
 // still needed then: plain ones before the switch, and none after it.
 func (n *Network) updateTunnel() {
 	t := &n.tunnel
-	if t.Phase == api.EncryptionOff {
+	if !n.needsTunnel() {
 		t.problem, t.sessions, t.peers = nil, nil, nil
 		return
 	}
@@ -130,12 +137,12 @@ func samePrefixes(have []net.IPNet, want []netip.Prefix) bool {
 }
 
 // watchTunnel reads the sessions, and changes the routes if they call for that. It returns when to look again; 0 means
-// not before the phase changes.
+// not before the phase or the nodes change.
 func (n *Network) watchTunnel() time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	t := &n.tunnel
-	if t.Phase == api.EncryptionOff {
+	if !n.needsTunnel() {
 		return 0
 	}
 	if t.problem != nil || n.linksMoved() {
@@ -172,8 +179,13 @@ func (n *Network) linksMoved() bool {
 
 // nudge sends each peer a packet that it drops. WireGuard answers data, and begins a new handshake if no answer comes.
 // It does neither for keepalives, so a node behind NAT would wait for minutes after its peer has rebooted.
+// The socket is bound to the device, because no route leads there while the rack only tests the connections.
 func (n *Network) nudge() {
-	c, err := net.ListenUDP("udp4", &net.UDPAddr{IP: n.Gateway().AsSlice()})
+	bound := net.ListenConfig{Control: func(_, _ string, socket syscall.RawConn) (err error) {
+		closed := socket.Control(func(fd uintptr) { err = unix.BindToDevice(int(fd), n.tunnel.name) })
+		return errors.Join(closed, err)
+	}}
+	c, err := bound.ListenPacket(context.Background(), "udp4", netip.AddrPortFrom(n.Gateway(), 0).String())
 	if err != nil {
 		n.cfg.Log.Debug("other nodes not nudged", "err", err)
 		return
@@ -181,8 +193,9 @@ func (n *Network) nudge() {
 	defer c.Close()
 	_ = c.SetWriteDeadline(time.Now().Add(watchSoon)) // packets that wait for a handshake can fill the buffer
 	for _, p := range n.peers {
-		if n.tunnel.carries(p) && !n.tunnel.Nodes[api.NodeID(p.Node)].Down {
-			_, _ = c.WriteToUDPAddrPort(nil, netip.AddrPortFrom(p.Subnet.Addr().Next(), discard)) // fails without a session
+		if !n.tunnel.Nodes[api.NodeID(p.Node)].Down {
+			to := &net.UDPAddr{IP: p.Subnet.Addr().Next().AsSlice(), Port: discard}
+			_, _ = c.WriteTo(nil, to) // fails without a session
 		}
 	}
 }

@@ -20,7 +20,7 @@ import (
 
 const (
 	// tunnelOverhead is what wg-quick leaves, in bytes. WireGuard over IPv4 needs 60; the rest fits lines with PPPoE.
-	tunnelOverhead = 80
+	tunnelOverhead, tunnelHeaders = 80, 60
 	// startMax is how long one attempt waits for the process, and controlMax how long that may take for an answer.
 	startMax, controlMax = time.Second, 20 * time.Second
 	// socketDir is where wireguard-go has its control sockets.
@@ -58,6 +58,12 @@ func ParseWireGuardAddr(text string) (netip.AddrPort, error) {
 			"write it like 192.0.2.7:%d, or like :%[2]d for the address of the node", text, api.WireGuardPort)
 	}
 	return netip.AddrPortFrom(addr, uint16(port)), nil
+}
+
+// KernelHasWireGuard reports whether the kernel can encrypt. The question loads its module.
+func KernelHasWireGuard() bool {
+	_, err := netlink.GenlFamilyGet(unix.WG_GENL_NAME)
+	return err == nil
 }
 
 // openTunnel creates the device and its process if they are missing, and reads its peers. After an error, it has none.
@@ -108,8 +114,7 @@ func (n *Network) ensureTunnel() error {
 	return nil
 }
 
-// createTunnel creates a WireGuard device of the kernel, or else a TUN device. That one is persistent, so that its
-// routes stay while its process is away.
+// createTunnel creates the node's device, after it has ended what belonged to an earlier one.
 func (n *Network) createTunnel() error {
 	if n.tunnel.key == (wgtypes.Key{}) {
 		return errors.New("this node has no key")
@@ -117,8 +122,14 @@ func (n *Network) createTunnel() error {
 	if err := n.closeTunnel(); err != nil {
 		return err
 	}
+	return AddTunnel(n.tunnel.name)
+}
+
+// AddTunnel creates a WireGuard device of the kernel, or else a TUN device. That one is persistent, so that its routes
+// stay while its process is away.
+func AddTunnel(name string) error {
 	attrs := netlink.NewLinkAttrs()
-	attrs.Name = n.tunnel.name
+	attrs.Name = name
 	if err := netlink.LinkAdd(&netlink.Wireguard{LinkAttrs: attrs}); !errors.Is(err, unix.EOPNOTSUPP) {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"slipway/agent/network"
 	"slipway/api"
 	"slipway/api/machine"
 	"slipway/internal/durable"
@@ -24,16 +25,21 @@ import (
 // joinMax is how long a service may take to join.
 const joinMax = 3 * time.Minute
 
+// connectMax is how long a node that has joined may take to reach another over WireGuard.
+const connectMax = 45 * time.Second
+
 // joining brings a machine with the installed package into a rack.
 type joining struct {
 	setup
 	role, token string
 	servers     []string
 	http, https int
+	// connected tests the encrypted network of the node in a directory; it may be nil.
+	connected func(dir string) error
 }
 
 func joinCommand() *cobra.Command {
-	j := joining{setup: packageSetup()}
+	j := joining{setup: packageSetup(), connected: network.CheckConnected}
 	cmd := &cobra.Command{
 		Use: "join SERVER...", Short: "Join this machine to a rack", Args: cobra.MinimumNArgs(1),
 		Long: "Join this machine to a rack as a node or as a server. The command writes the\n" +
@@ -159,6 +165,31 @@ func (j *joining) join(ctx context.Context) error {
 	if err := os.Remove(file); err != nil {
 		return fmt.Errorf("remove the join token: %w", err)
 	}
+	if err := j.awaitConnection(ctx); err != nil {
+		return err
+	}
 	fmt.Fprintf(j.out, "This machine has joined, and %s runs.\n", unit)
 	return nil
+}
+
+// awaitConnection waits until a new node has reached another one. Until then, the rack gives it no work.
+func (j *joining) awaitConnection(ctx context.Context) error {
+	if j.role != machine.RoleAgent || j.connected == nil {
+		return nil
+	}
+	for end := time.Now().Add(connectMax); ; {
+		err := j.connected(filepath.Join(j.data, "node"))
+		if err == nil {
+			return nil
+		}
+		if time.Now().After(end) {
+			return api.Errorf(api.CodeUnavailable, "this machine has joined, but gets no work yet: %w; it keeps trying, "+
+				"see: slipway status", err)
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(200 * time.Millisecond):
+		}
+	}
 }

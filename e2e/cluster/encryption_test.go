@@ -29,6 +29,7 @@ const confidential = "the-password-of-a-customer"
 func TestEncryption(t *testing.T) {
 	need.Long(t)
 	r := &rack{rig.Start(t, rig.Config{Servers: 1, Nodes: 2, Spares: 2})}
+	r.Must("rack", "encrypt", "off")
 	r.Must("deploy", r.Source("shop", `services:
   web: {build: ., port: 8000, scale: {count: 1, cpu: 50, memory: 32}}
   each: {build: ., agent: true, port: 8000, internal: true, scale: {cpu: 50, memory: 32}}

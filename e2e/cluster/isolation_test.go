@@ -61,7 +61,7 @@ func TestIsolation(t *testing.T) {
 		{"open by default", (*isolated).openByDefault}, {"allow", (*isolated).allow}, {"side doors", (*isolated).sideDoors},
 		{"new processes", (*isolated).newProcesses}, {"closed clone", (*isolated).closedClone},
 		{"without servers", (*isolated).withoutServers}, {"other firewalls", (*isolated).otherFirewalls},
-		{"closed rack", (*isolated).closedRack}, {"encrypted", (*isolated).encrypted},
+		{"closed rack", (*isolated).closedRack}, {"unencrypted", (*isolated).unencrypted},
 		{"a node is away", (*isolated).nodeIsAway}, {"a new node", (*isolated).newNode},
 	} {
 		t.Run(step.name, func(t *testing.T) { step.run(&isolated{&rack{r.On(t)}, r.ledger}) })
@@ -292,8 +292,9 @@ func (r *isolated) closedRack() {
 	r.reaches("wiki", "orders", hello)
 }
 
-func (r *isolated) encrypted() {
-	r.Must("rack", "encrypt", "on")
+func (r *isolated) unencrypted() {
+	r.Must("rack", "encrypt", "off")
+	defer r.Must("rack", "encrypt", "on")
 	r.reaches("orders", "ledger", hello)
 	r.reaches("wiki", "ledger", refused)
 	r.doors()
@@ -322,10 +323,10 @@ func (r *isolated) newNode() {
 // otherFirewalls starts each on one node, applies what slipwayd check advises, and calls in all directions.
 func (r *isolated) otherFirewalls() {
 	for _, f := range []struct{ name, start, reload, stop string }{
-		{"ufw", "ufw allow 4789/udp; ufw allow 80/tcp; ufw allow 443/tcp; ufw --force enable", "ufw reload", "ufw disable"},
+		{"ufw", "ufw allow 7425/udp; ufw allow 80/tcp; ufw allow 443/tcp; ufw --force enable", "ufw reload", "ufw disable"},
 		{"firewalld", `mkdir /run/dbus; sed -i '/<user>/d' /run/bus.conf; dbus-daemon --config-file /run/bus.conf --fork --nopidfile --print-pid >/run/bus.pid
 			firewalld; until firewall-cmd --state; do sleep 1; done
-			firewall-cmd --permanent --add-port=4789/udp --add-port=80/tcp --add-port=443/tcp; firewall-cmd --reload`,
+			firewall-cmd --permanent --add-port=7425/udp --add-port=80/tcp --add-port=443/tcp; firewall-cmd --reload`,
 			"firewall-cmd --reload", `kill $(cat /run/firewalld.pid); while nft list table inet firewalld >/dev/null; do sleep 1; done
 			kill $(cat /run/bus.pid)`},
 		{"Docker", `echo 0 >/proc/sys/net/ipv4/ip_forward; dockerd --storage-driver vfs >/run/docker.log 2>&1 &

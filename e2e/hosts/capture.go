@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// captureMax is how many bytes the kernel keeps for a Capture between two calls of Count.
+// captureMax is how many bytes the kernel keeps for a Capture between two reads.
 const captureMax = 256 << 20
 
 // Capture records the frames that pass a link, in both directions.
@@ -38,6 +38,17 @@ func NewCapture(link string) (*Capture, error) {
 // Count returns how many frames have passed since the last call, and how many of them contain a text. It is an error
 // if some were not recorded.
 func (c *Capture) Count(text string) (frames, with int, err error) {
+	err = c.Read(func(frame []byte) {
+		frames++
+		if bytes.Contains(frame, []byte(text)) {
+			with++
+		}
+	})
+	return frames, with, err
+}
+
+// Read passes each frame since the last call to take, which must not keep it. It is an error if some were not recorded.
+func (c *Capture) Read(take func(frame []byte)) error {
 	frame := make([]byte, 128<<10)
 	for {
 		n, err := unix.Read(c.fd, frame)
@@ -45,18 +56,15 @@ func (c *Capture) Count(text string) (frames, with int, err error) {
 			break
 		}
 		if err != nil {
-			return frames, with, fmt.Errorf("hosts: capture: %w", err)
+			return fmt.Errorf("hosts: capture: %w", err)
 		}
-		frames++
-		if bytes.Contains(frame[:n], []byte(text)) {
-			with++
-		}
+		take(frame[:n])
 	}
 	stats, err := unix.GetsockoptTpacketStats(c.fd, unix.SOL_PACKET, unix.PACKET_STATISTICS)
 	if err == nil && stats.Drops > 0 {
 		err = fmt.Errorf("hosts: the capture has missed %d frames", stats.Drops)
 	}
-	return frames, with, err
+	return err
 }
 
 // Close ends the recording.

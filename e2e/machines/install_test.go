@@ -26,7 +26,7 @@ func TestOneCommandToARack(t *testing.T) {
 		hosts = append(hosts, b.root())
 	}
 	hosts[1] = strings.Replace(hosts[1], "root", "admin", 1)
-	out := l.must(append(install(release, hosts...), "--encrypt", "on")...)
+	out := l.must(append(install(release, hosts...), "--encrypt", "auto")...) // as in a script for an earlier version
 	l.isWhole(3, 6, "dev")
 	for _, step := range []string{"Checking 6 machines", "Installing it", "Creating the rack on " + hosts[0]} {
 		if !strings.Contains(out, step) {

@@ -13,8 +13,8 @@ import (
 	"slipway/e2e/rig"
 )
 
-// TestNodesThatDoNotReachEachOther: the provider passes no addresses of processes, and has closed the port of the
-// overlay. Later it loses large packets. At the end, the first server is off, and the login finds the others.
+// TestNodesThatDoNotReachEachOther: the provider passes no addresses of processes, and has closed the port of
+// WireGuard. Later it loses large packets. At the end, the first server is off, and the login finds the others.
 func TestNodesThatDoNotReachEachOther(t *testing.T) {
 	need.Long(t)
 	l := newLab(t, 3)
@@ -40,16 +40,16 @@ func TestNodesThatDoNotReachEachOther(t *testing.T) {
 		t.Logf("%s after %s", pattern, time.Since(began).Round(time.Second))
 	}
 	l.must(install(deb, a.root())...)
-	drop("udp dport 4789")
+	drop("udp dport 7425")
 	add := []string{"nodes", "add", b.root(), c.root(), "--server", "--package", deb}
-	l.fails(add, "on UDP port 4789 get no answer", "open UDP port 4789")
-	says(`from h1 \S+ to h2 \S+ on UDP port 4789`)
+	l.fails(add, "gets no work yet", "open UDP port 7425")
+	says(`its handshakes get no answer`)
 	drop("udp dport 1")
 	says(`^\[\]$`)
 	l.must(add...)
 	l.deploy("hello", 3)
-	drop("udp dport 4789 meta length > 1400")
-	says(`packets of 1500 bytes from h2 \S+ to h1 \S+ are lost`)
+	drop("udp dport 7425 meta length > 1400")
+	says(`packets of 1480 bytes from h2 \S+ to h1 \S+ are lost`)
 	for range 30 { // a request of this size to the copy on the second node would be lost
 		body, err := get(t.Context(), rig.HTTP(c.Addr().String()), "https://web.hello."+domain+"/"+strings.Repeat("x", 4000))
 		if err != nil {
@@ -82,7 +82,7 @@ func TestWarningsOfANewServer(t *testing.T) {
 		b.run(fix[1])
 	}
 	out = l.must(add...)
-	l.says(out, "1280 on eth0, which leads to this peer: processes get an MTU of 1230")
+	l.says(out, "1280 on eth0, which leads to this peer: processes get an MTU of 1200")
 	if n := strings.Count(out, "firewall ip t in"); n != 1 {
 		t.Errorf("%d warnings about the firewall", n)
 	}

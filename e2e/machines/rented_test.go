@@ -58,7 +58,7 @@ func TestRentedMachines(t *testing.T) {
 	l.fails(command, "gets no answer from its port 7420", "nothing was changed", "--accept api")
 	a.run("nft delete table ip t")
 	l.says(l.must(append(command, "--dry-run")...), "a server and a node at 192.168.231.1", "its API also listens at "+a.Addr().String(),
-		"this computer reaches it at", "the console, open to everybody", "4789/udp")
+		"this computer reaches it at", "the console, open to everybody", "7425/udp")
 	if left := a.run("ls /var/cache /etc/slipway /var/lib/slipway 2>/dev/null; true"); left != "/var/cache:" {
 		t.Errorf("plans have left %s", left)
 	}

@@ -19,6 +19,7 @@ import (
 	"slipway/cmd/slipwayd/images"
 	"slipway/e2e/hosts"
 	"slipway/e2e/ports"
+	"slipway/internal/condition"
 )
 
 // Domain is the domain of a rack on hosts: apps have host names below it.
@@ -229,7 +230,7 @@ func (r *Rack) Whole(ctx context.Context) error {
 			}
 		}
 		for _, n := range nodes {
-			if n.Status == api.NodeReady {
+			if n.Status == api.NodeReady && !condition.IsConnecting(&n) {
 				ready++
 			}
 		}

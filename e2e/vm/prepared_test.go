@@ -205,9 +205,10 @@ func (p prepared) grow(t *testing.T, add []string) {
 		p.two.run(t, fix[1])
 	}
 	p.two.run(t, "nft 'insert rule ip filter INPUT meta l4proto { tcp, udp } th dport { 80, 443, 7420-7424 } accept'")
-	refused("1280 on tailscale0, which leads to this peer: processes get an MTU of 1230", "on UDP port 4789 get no answer")
-	p.two.run(t, "nft insert rule ip filter INPUT udp dport 4789 accept")
-	p.one.await(t, "60", "! slipway status | grep 4789")
+	p.two.run(t, "nft insert rule ip filter INPUT udp dport 7425 drop") // otherwise the replies to its own handshakes pass
+	refused("1280 on tailscale0, which leads to this peer: processes get an MTU of 1200", "open UDP port 7425")
+	p.two.run(t, "nft insert rule ip filter INPUT udp dport 7425 accept")
+	p.one.await(t, "60", "! slipway status | grep 7425")
 	p.one.operate(t, p.deb, add...)
 }
 

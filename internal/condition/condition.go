@@ -29,6 +29,7 @@ const (
 	Blocked    api.Reason = "blocked"     // network, DNS, containers: another firewall drops packets
 	Late       api.Reason = "late"        // router: it does not take new route tables
 	Broken     api.Reason = "broken"      // network: the node and others do not reach each other
+	Connecting api.Reason = "connecting"  // network: the node is new, and WireGuard has not reached another one yet
 	Flapping   api.Reason = "flapping"    // agent: it falls silent again and again
 	Outdated   api.Reason = "outdated"    // agent: the servers refuse it, because it is too old
 	Restricted api.Reason = "restricted"  // containers: they may not send signals, or write to volumes
@@ -64,6 +65,9 @@ func severity(c api.NodeCondition) int {
 
 // Sick returns the most severe condition that makes work avoid a node, or nil.
 func Sick(n *api.Node) *api.NodeCondition { return Of(n).With(api.NodeEffectAvoid) }
+
+// IsConnecting reports whether a new node still waits for its first encrypted connection.
+func IsConnecting(n *api.Node) bool { return Find(n.Conditions, api.NodeNetwork, Connecting) != nil }
 
 // Find returns the condition with a part and a reason, or nil.
 func Find(all api.NodeConditions, part api.NodePart, reason api.Reason) *api.NodeCondition {

@@ -2,8 +2,12 @@ package state
 
 import (
 	"reflect"
+	"slices"
+	"strconv"
+	"strings"
 
 	"slipway/api"
+	"slipway/internal/condition"
 )
 
 // SetEncryption is the command that begins to switch the encryption between nodes on or off.
@@ -26,8 +30,15 @@ func (r ReportWireGuard) IsNews(v *View) bool {
 }
 
 func (cmd SetEncryption) apply(c *change) *api.Error {
+	if rack := c.rack; !c.older().encryptionIsOptional() && rack.Network != "" && rack.Unencrypted == cmd.On {
+		rack.Unencrypted = !cmd.On
+		c.saveRack(rack)
+	}
 	phase := c.rack.Encryption
 	switch {
+	case !cmd.On && phase == api.EncryptionTesting:
+		c.savePhase(api.EncryptionOff)
+		return nil
 	case cmd.On == phase.Wanted():
 		return nil
 	case c.rack.Network == "":
@@ -71,17 +82,63 @@ func (v *View) checkEncrypts(n *api.Node) *api.Error {
 		"for that; upgrade it, or run: slipway rack encrypt off", n.Name)
 }
 
-// checkWireGuardPort refuses a balancer on the port of WireGuard. Racks that do not encrypt leave that port to apps,
-// as earlier versions did.
+// checkWireGuardPort refuses a balancer or a host port on the port of WireGuard. Racks that do not encrypt leave that
+// port to apps.
 func (v *View) checkWireGuardPort(claims []api.PortClaim) *api.Error {
+	if v.rack.Encryption == api.EncryptionOff {
+		return nil
+	}
 	for _, c := range claims {
-		taken := c.Balancer != "" && c.Port == api.WireGuardPort && c.Protocol == api.UDP
-		if taken && v.rack.Encryption != api.EncryptionOff {
-			return api.Errorf(api.CodeConflict, "%s belongs to the rack, for WireGuard; choose another port for balancer %s",
-				c, c.Balancer)
+		if !v.takesWireGuardPort(c) {
+			continue
 		}
+		owner := "service " + string(c.Service)
+		if c.Balancer != "" {
+			owner = "balancer " + c.Balancer
+		}
+		return api.Errorf(api.CodeConflict, "%s belongs to the rack, for WireGuard; choose another port for %s", c, owner)
 	}
 	return nil
+}
+
+// takesWireGuardPort reports whether a claim is for a port on which a node's WireGuard listens, or would listen.
+func (v *View) takesWireGuardPort(c api.PortClaim) bool {
+	if c.Protocol != api.UDP {
+		return false
+	}
+	if v.older().encryptionIsOptional() {
+		return c.Balancer != "" && c.Port == api.WireGuardPort
+	}
+	reported := false
+	for n := range v.Nodes() {
+		if n.WireGuard == nil {
+			continue
+		}
+		if strings.HasSuffix(n.WireGuard.Addr, ":"+strconv.Itoa(c.Port)) {
+			return true
+		}
+		reported = true
+	}
+	return !reported && c.Port == api.WireGuardPort
+}
+
+// awaitConnection keeps work off a node that joins an encrypted rack, because a closed port would cut its processes
+// off. The leader lifts the condition when the node has reached another one. old is its previous record; nil for none.
+func (c *change) awaitConnection(old, n *api.Node) {
+	_, reports := n.Attributes[api.AttributeKernelWireGuard]
+	isNew := old == nil || old.Subnet == ""
+	if c.older().encryptionIsOptional() || c.rack.Encryption != api.EncryptionOn || !reports || !isNew {
+		return
+	}
+	for other := range c.Nodes() {
+		if other.ID != n.ID && other.Status == api.NodeReady {
+			n.Conditions = append(slices.Clone(n.Conditions), api.NodeCondition{
+				Part: api.NodeNetwork, Reason: condition.Connecting, Effect: api.NodeEffectUnusable, Inferred: true,
+				Message: "it has no WireGuard connection to the other nodes yet", Since: c.at,
+			})
+			return
+		}
+	}
 }
 
 func (c *change) savePhase(phase api.EncryptionPhase) {
@@ -92,7 +149,8 @@ func (c *change) savePhase(phase api.EncryptionPhase) {
 
 // advanceEncryption enters the next phases of a switch, as far as the nodes have followed.
 func (c *change) advanceEncryption() {
-	for c.rack.Encryption != api.EncryptionOff && c.rack.Encryption != api.EncryptionOn && c.nodesFollowed() {
+	switching := []api.EncryptionPhase{api.EncryptionStarting, api.EncryptionOpening, api.EncryptionStopping}
+	for slices.Contains(switching, c.rack.Encryption) && c.nodesFollowed() {
 		switch c.rack.Encryption {
 		case api.EncryptionStarting:
 			c.savePhase(api.EncryptionOn)

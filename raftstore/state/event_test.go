@@ -42,7 +42,7 @@ var byMachines = []Command{
 	MoveFloating{}, NoteRecords{}, ReportEdge{}, // see package server/steps/edge
 	RecordMemory{}, MarkDefaults{},
 	RecordRepairs{}, SetUnowned{}, // see testdata/repair.txt
-	ReportWireGuard{},
+	ReportWireGuard{}, DefaultEncryption{},
 	ReportPaths{}, ShutDownNode{}, SetConditions{}, MarkSilent{}, LoseProcesses{}, DisplaceCopies{}, ReinstateCopies{},
 	ExtendLeases{}, EndLeaseExtension{}, // see package e2e/bubble
 	BeginAppBackup{}, DropAppBackup{}, BeginAppRestore{}, // see app_backup_test.go

@@ -105,6 +105,7 @@ func (cmd RegisterNode) apply(c *change) *api.Error {
 		n.Pool = c.poolOf(n.ID)
 	}
 	n = registeredNode(n, old, subnet, c.at)
+	c.awaitConnection(old, &n)
 	c.saveNode(c.marked(n))
 	if (!known || old.Addr != n.Addr) && c.listsNodes() {
 		c.changeTable()

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"slipway/api"
+	"slipway/internal/condition"
 )
 
 // SetConditions replaces the conditions that the agent of a node has reported or, with Inferred, those that the leader
@@ -48,6 +49,7 @@ func (cmd SetConditions) apply(c *change) *api.Error {
 			conditionsMax)
 	}
 	old, wasCutOff := n.Conditions, CutOff(&n)
+	wasSick := slices.ContainsFunc(old, func(o api.NodeCondition) bool { return o.Reason != condition.Connecting })
 	n.Conditions = slices.DeleteFunc(slices.Clone(old), cmd.replaces)
 	for _, now := range cmd.Conditions {
 		now.Inferred = cmd.Inferred
@@ -63,7 +65,7 @@ func (cmd SetConditions) apply(c *change) *api.Error {
 	if len(n.Conditions) == 0 {
 		n.Conditions = nil
 		// Some conditions are not tested on a silent node, which is no recovery.
-		if len(old) > 0 && (n.Status == api.NodeReady || c.older().silentNodesRecover()) {
+		if wasSick && (n.Status == api.NodeReady || c.older().silentNodesRecover()) {
 			c.event("node.recovered", "", string(n.ID), n.Name)
 		}
 	}

@@ -267,6 +267,10 @@ func (o older) clocksOrderRecords() bool { return o < FormatV07 }
 // Apps are open to each other unless a manifest, a team or an admin closes them.
 func (o older) appsAreOpen() bool { return o < FormatV07 }
 
+// A rack encrypts only on request, does not record that it should not, and gives work to a node that it cannot reach.
+// Only balancers are kept off the default port of WireGuard.
+func (o older) encryptionIsOptional() bool { return o < FormatV07 }
+
 // A rollback keeps the number of copies, even if they then write to one volume without permission.
 func (o older) rollbacksKeepWriters() bool { return o < FormatV07 }
 

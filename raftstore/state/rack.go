@@ -28,6 +28,8 @@ type Rack struct {
 	Closing ClosingStage `json:",omitzero" since:"16"`
 	// Encryption is how nodes send the packets of processes. ConfigureRack keeps it.
 	Encryption api.EncryptionPhase `json:",omitzero" since:"12"`
+	// Unencrypted means that an admin has switched the encryption off, so the rack does not switch it on by itself.
+	Unencrypted bool `json:",omitzero" since:"16"`
 	// Former are the domains that the rack had before, the last one first.
 	Former api.Texts `json:",omitzero" since:"13"`
 	// DomainSet means that an admin has set Domain. The flags of the servers no longer change it then.
@@ -65,6 +67,7 @@ func (cmd ConfigureRack) apply(c *change) *api.Error {
 	cmd.Rack.Former, cmd.Rack.DomainSet = c.rack.Former, c.rack.DomainSet
 	cmd.Rack.UserNamespaces, cmd.Rack.Release = c.rack.UserNamespaces, c.rack.Release
 	cmd.Rack.LeasesExtended, cmd.Rack.Closing = c.rack.LeasesExtended, c.rack.Closing
+	cmd.Rack.Unencrypted = c.rack.Unencrypted
 	if c.rack.DomainSet {
 		cmd.Rack.Domain = c.rack.Domain
 	} else if !c.older().formerDomainsAreDropped() && cmd.Rack.Domain != c.rack.Domain {

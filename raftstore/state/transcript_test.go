@@ -35,7 +35,7 @@ var commands = func() map[string]reflect.Type {
 		PutChannel{}, RemoveChannel{}, TellChannel{}, NoteDelivery{}, SetSilence{}, SetFiring{},
 		PauseApp{}, ResumeApp{}, MoveCanary{}, ContinueCanary{},
 		RecordRepairs{}, SetUnowned{},
-		SetGrowth{}, MoveMachine{}, NoteProblem{}, ReportDisk{}, RefuseTwin{}, SetEncryption{}, ReportWireGuard{}, ReportPaths{},
+		SetGrowth{}, MoveMachine{}, NoteProblem{}, ReportDisk{}, RefuseTwin{}, SetEncryption{}, DefaultEncryption{}, ReportWireGuard{}, ReportPaths{},
 		ShutDownNode{}, KeepRelease{},
 		OpenPass{}, EndPass{}, PutLoginProvider{}, RemoveLoginProvider{}, PutLoginRule{}, RemoveLoginRule{},
 		LogInPerson{}, RenewPerson{}, RemovePerson{}, AdmitPerson{}, LogInJob{}, SweepLogins{},

@@ -23,6 +23,9 @@ func (c *change) upgradeFrom(from older) {
 	if ends(older.processesShareUsers) {
 		c.defaultUserNamespaces()
 	}
+	if ends(older.encryptionIsOptional) {
+		c.recallUnencrypted()
+	}
 	if ends(older.clocksOrderRecords) {
 		for a := range c.Apps() {
 			c.numberDeployments(a)

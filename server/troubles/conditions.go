@@ -7,12 +7,12 @@ import (
 	"slipway/internal/condition"
 )
 
-// nodeFault returns the trouble for the conditions of a node, named after the worst. Disks and broken paths have
-// troubles of their own.
+// nodeFault returns the trouble for the conditions of a node, named after the worst. Disks and the paths to other
+// nodes have troubles of their own.
 func nodeFault(n *api.Node) (t api.Trouble, ok bool) {
 	for _, c := range condition.Of(n) {
 		switch {
-		case c.Part == api.NodeDisk || c.Reason == condition.Broken:
+		case c.Part == api.NodeDisk || c.Reason == condition.Broken || c.Reason == condition.Connecting:
 		case ok:
 			t.Evidence = append(t.Evidence, condition.Label(&c)+": "+c.Message)
 		default:

@@ -63,6 +63,8 @@ var ofRack = []func(*search){
 	(*search).panics,
 	(*search).nodes,
 	(*search).paths,
+	(*search).connecting,
+	(*search).unencrypted,
 	(*search).disks,
 	(*search).serverDisks,
 	(*search).growingDisks,

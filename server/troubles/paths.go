@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"slipway/api"
+	"slipway/internal/condition"
 )
 
 // pairsShown limits the evidence of a broken network.
@@ -29,12 +30,12 @@ func (s *search) brokenPaths() (api.Trouble, *api.Node) {
 	advice := ""
 	pairs := map[api.NodeID]int{}
 	for from := range s.v.Nodes() {
-		if from.Paths == nil || isAway(from) {
+		if from.Paths == nil || isAway(from) || condition.IsConnecting(from) {
 			continue
 		}
 		for _, p := range from.Paths.Broken {
 			to, ok := s.v.Node(p.To)
-			if !ok || isAway(to) {
+			if !ok || isAway(to) || condition.IsConnecting(to) {
 				continue
 			}
 			t.Evidence = append(t.Evidence, p.Describe(from, to))
@@ -55,6 +56,9 @@ func (s *search) brokenPaths() (api.Trouble, *api.Node) {
 	}
 	t.Object, t.Summary = string(worst.ID), "the network between node "+nodeName(worst)+" and other nodes is broken"
 	t.Advice = "Requests and connections between these nodes are failing. To fix this, " + advice + "."
+	if problems := s.wireGuardProblems(); len(problems) > 0 {
+		t.Evidence, t.Advice = append(problems, t.Evidence...), "Requests and connections between these nodes are failing."
+	}
 	t.Next = []string{command("", "nodes", "info", string(worst.ID))}
 	return t, worst
 }

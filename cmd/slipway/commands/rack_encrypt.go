@@ -43,17 +43,18 @@ func (s CLI) encryptCommand() *cobra.Command {
 	var force bool
 	on := s.NewCommand(shell.Command{
 		Use: "on", Short: "Encrypt traffic between nodes", Example: "  slipway rack encrypt on",
-		Long: "Use WireGuard to encrypt the traffic between processes on different nodes. UDP\n" +
-			"port 7425 must be open between the nodes. Existing connections are not\n" +
-			"interrupted. Once every pair of nodes has switched, unencrypted packets are\n" +
-			"refused.",
+		Long: "Use WireGuard to encrypt the traffic between processes on different nodes, which\n" +
+			"is the default. UDP port 7425 must be open between the nodes. Existing\n" +
+			"connections are not interrupted. Once every pair of nodes has switched,\n" +
+			"unencrypted packets are refused.",
 		Run: s.OnRack(func(ctx context.Context, c shell.Call) error { return s.encrypt(ctx, c, true, true, limit) }),
 	})
 	off := s.NewCommand(shell.Command{
 		Use: "off", Short: "Stop encrypting traffic between nodes", Example: "  slipway rack encrypt off",
-		Long: "Stop encrypting the traffic between processes on different nodes. UDP port 4789\n" +
-			"must be open between the nodes. Existing connections are not interrupted. Nodes\n" +
-			"behind NAT do not work without encryption.",
+		Long: "Stop encrypting the traffic between processes on different nodes, if you trust\n" +
+			"the network between them. The rack remembers this choice. UDP port 4789 must be\n" +
+			"open between the nodes. Existing connections are not interrupted. Nodes behind\n" +
+			"NAT do not work without encryption.",
 		Run: s.OnRack(func(ctx context.Context, c shell.Call) error { return s.encrypt(ctx, c, false, force, limit) }),
 	})
 	off.Flags().BoolVar(&force, "force", false, "turn encryption off even if some nodes are behind NAT")

@@ -74,7 +74,7 @@ func whatIsLeft(done machines.Installed) string {
 	left := []string{
 		"Create these DNS records:\n" + dnsRecords(done),
 		"If you have a firewall, open ports 80 and 443 to your visitors, and 7420 and 7421 to your developers.\n" +
-			"   Only the rack's own machines need ports 7422, 7424, 4789 and 7425.",
+			"   Only the rack's own machines need ports 7422, 7424 and 7425.",
 	}
 	if done.Certifier == "" {
 		left = append(left, "Get certificates that browsers trust: slipway rack certs authority set --email ADDRESS")
@@ -125,8 +125,8 @@ func joiningFlags(c *cobra.Command, j *machines.Joining, options *machines.Optio
 		"package file or release directory (default: the rack's package, or the one next to this program)")
 	c.Flags().StringVar(&j.Network, "private-network", "",
 		"network that the machines use to reach each other, such as 10.0.0.0/24 (default: the one that ssh uses)")
-	c.Flags().StringVar(&j.Encrypt, "encrypt", "auto",
-		"encrypt traffic between nodes: on, off, or auto (if a machine joins with a public address)")
+	c.Flags().StringVar(&j.Encrypt, "encrypt", "", "on or off; replaced by `slipway rack encrypt`")
+	c.Flags().Lookup("encrypt").Hidden = true
 	sshFlags(c, options, 5*time.Minute)
 }
 

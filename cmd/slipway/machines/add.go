@@ -217,7 +217,7 @@ func (o *Operator) admit(ctx context.Context, all []newcomer, encrypt string) (I
 	if err != nil {
 		return Installed{}, err
 	}
-	if encrypts(encrypt, all) {
+	if encrypt == "on" {
 		if err := o.encrypt(ctx); err != nil {
 			return Installed{}, err
 		}
@@ -243,10 +243,10 @@ func (o *Operator) admit(ctx context.Context, all []newcomer, encrypt string) (I
 	}
 	o.warnOfFlags(ctx)
 	o.LearnServers(ctx)
-	if err := o.checkEncryption(ctx); err != nil {
+	if err := o.checkPaths(ctx, done.Machines); err != nil {
 		return done, err
 	}
-	return done, o.checkPaths(ctx, done.Machines)
+	return done, o.checkEncryption(ctx)
 }
 
 // warnOfFlags names a node whose router has flags of its own. New nodes get only the settings of the rack.

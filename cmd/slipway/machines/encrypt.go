@@ -17,6 +17,19 @@ func (o *Operator) encrypt(ctx context.Context) error {
 	})
 }
 
+// chooseEncryption sets the encryption of a rack that is being installed. A rack that was just created from the package
+// of the previous release does not encrypt by itself.
+func (o *Operator) chooseEncryption(ctx context.Context, flag string, created bool) error {
+	if flag != "off" && !created {
+		return nil
+	}
+	if e, err := o.rack.Encryption(ctx); err != nil || e.On == (flag != "off") {
+		return err
+	}
+	_, err := o.rack.SetEncryption(ctx, flag != "off")
+	return err
+}
+
 // checkEncryption waits until all nodes of an encrypted rack reach each other.
 func (o *Operator) checkEncryption(ctx context.Context) error {
 	if e, err := o.rack.Encryption(ctx); err != nil || !e.On {

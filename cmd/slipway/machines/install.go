@@ -71,6 +71,9 @@ func (o *Operator) Install(ctx context.Context, in Installing) (Installed, error
 	if err != nil {
 		return Installed{}, err
 	}
+	if err := o.chooseEncryption(ctx, in.Encrypt, !first.member()); err != nil {
+		return Installed{}, err
+	}
 	first.server.active, first.node.active, first.server.settings, first.node.settings = true, true, "", ""
 	done, err := o.admit(ctx, all, in.Encrypt)
 	done.Rack = name

@@ -26,7 +26,7 @@ const skewMax = 30 * time.Second
 type Joining struct {
 	Hosts   []string
 	Network string // the network in which the machines reach each other; "" to find out
-	Encrypt string // auto, on or off
+	Encrypt string // on or off, from scripts for earlier versions; "" and auto leave it to the rack
 	Dir     string // where the data go on each machine; "" for /var/lib/slipway itself
 	// Accept has the names of checks that may fail.
 	Accept []string
@@ -52,8 +52,8 @@ func (j Joining) parse() (hosts []Host, network netip.Prefix, err error) {
 		}
 		hosts = append(hosts, host)
 	}
-	if !slices.Contains([]string{"auto", "on", "off"}, j.Encrypt) {
-		return nil, network, shell.Usage("--encrypt takes auto, on or off, got %q", j.Encrypt)
+	if !slices.Contains([]string{"", "auto", "on", "off"}, j.Encrypt) {
+		return nil, network, shell.Usage("--encrypt takes on or off, got %q", j.Encrypt)
 	}
 	if j.Dir != "" && (!plainDir.MatchString(j.Dir) || path.Clean(j.Dir) != j.Dir || unfitDir.MatchString(j.Dir)) {
 		return nil, network, shell.Usage("--dir %.80q is not an absolute path such as /mnt/volume/slipway, outside of /home, "+
@@ -211,11 +211,6 @@ var shared = netip.MustParsePrefix("100.64.0.0/10")
 
 func public(addr netip.Addr) bool {
 	return addr.IsGlobalUnicast() && !addr.IsPrivate() && !shared.Contains(addr)
-}
-
-// encrypts reports whether traffic between nodes is to be encrypted.
-func encrypts(mode string, all []newcomer) bool {
-	return mode == "on" || mode == "auto" && slices.ContainsFunc(all, func(n newcomer) bool { return public(n.addr) })
 }
 
 // loginName returns the name under which to remember a rack. It never takes that of another rack, whose token would be

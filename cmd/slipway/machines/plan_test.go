@@ -189,19 +189,16 @@ func TestAddresses(t *testing.T) {
 		reached, network string
 		first            bool
 		want             string
-		encrypted        bool
 	}{
-		{"203.0.113.2", "", true, "203.0.113.2", true}, {"203.0.113.2", "", false, "10.0.0.2", false},
-		{"127.0.0.1", "", true, "10.0.0.2", false}, {"2001:db8::2", "", true, "10.0.0.2", false},
-		{"100.64.1.2", "", true, "100.64.1.2", false}, {"203.0.113.2", "172.16.0.0/24", true, "172.16.0.2", false},
-		{"203.0.113.2", "192.168.0.0/24", true, "invalid IP", false},
+		{"203.0.113.2", "", true, "203.0.113.2"}, {"203.0.113.2", "", false, "10.0.0.2"},
+		{"127.0.0.1", "", true, "10.0.0.2"}, {"2001:db8::2", "", true, "10.0.0.2"},
+		{"100.64.1.2", "", true, "100.64.1.2"}, {"203.0.113.2", "172.16.0.0/24", true, "172.16.0.2"},
+		{"203.0.113.2", "192.168.0.0/24", true, "invalid IP"},
 	} {
 		f := parseFacts("a", parseAnswer(fmt.Sprintf(lines, c.reached)), time.Time{}, time.Time{})
 		network, _ := netip.ParsePrefix(c.network)
 		addr, err := address(&f, network, c.first)
-		all := []newcomer{{addr: addr}}
-		if addr.String() != c.want || (err == nil) != addr.IsValid() || encrypts("auto", all) != c.encrypted ||
-			encrypts("off", all) || !encrypts("on", all) {
+		if addr.String() != c.want || (err == nil) != addr.IsValid() {
 			t.Errorf("%+v: %s, %v", c, addr, err)
 		}
 	}

@@ -72,13 +72,13 @@ func (o *Operator) approve(ctx context.Context, in newcomers) (parcels []parcel,
 	if parcels, err = o.parcelsOfRack(ctx, bare, in.version); err != nil {
 		return nil, false, err
 	}
-	plan := Plan{Machines: make([]Planned, len(in.all)), Encrypted: encrypts(in.Encrypt, in.all)}
+	plan := Plan{Machines: make([]Planned, len(in.all)), Encrypted: in.Encrypt != "off"}
 	if o.rack != nil {
 		e, err := o.rack.Encryption(ctx)
 		if err != nil {
 			return nil, false, err
 		}
-		plan.Encrypted = plan.Encrypted || e.On
+		plan.Encrypted = in.Encrypt == "on" || e.On
 	}
 	err = o.step("Making a plan", func() error {
 		return each(len(in.all), func(i int) (err error) {

@@ -17,7 +17,7 @@ const keepAll, keepAside, keepNone keeping = "all", "aside", "none"
 
 // Uninstall takes Slipway off machines. It needs no rack. confirm gets a line for each machine before any is changed.
 func (o *Operator) Uninstall(ctx context.Context, texts []string, deleteData bool, confirm func([]string) error) error {
-	hosts, _, err := Joining{Hosts: texts, Encrypt: "off"}.parse()
+	hosts, _, err := Joining{Hosts: texts}.parse()
 	if err != nil {
 		return err
 	}

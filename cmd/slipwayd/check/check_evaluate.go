@@ -30,7 +30,7 @@ const (
 	offsetAdvised, offsetMax      = 2 * time.Second, 5 * time.Second
 	tripAdvised, tripMax          = 20 * time.Millisecond, 250 * time.Millisecond
 	tripNodeAdvised               = 150 * time.Millisecond
-	overlayHead, mtuMin, mtuUsual = 50, 656, 1500 // header of VXLAN; minimum of IPv4 plus that of WireGuard; Ethernet
+	overlayHead, mtuMin, mtuUsual = 80, 656, 1500 // room for WireGuard; that plus the minimum of IPv4; Ethernet
 	persistModules                = "echo %[1]s >/etc/modules-load.d/slipway-%[1]s.conf && modprobe %[1]s"
 	enableMemory, enableSwaps     = "cgroup_enable=memory", "swapaccount=1"
 )
@@ -127,11 +127,13 @@ func (out *findings) kernel(o *checkOptions, f *facts) {
 		return
 	}
 	modules := map[string]string{"overlay": "overlay", "bridge": "bridge", "veth": "veth",
-		"vxlan": "vxlan", "nftables": "nf_tables"}
+		"vxlan": "vxlan", "nftables": "nf_tables", "wireguard": "wireguard"}
 	for _, p := range f.features {
 		switch {
 		case p.err == "":
 			out.ok("kernel", p.name, "works")
+		case p.name == "wireguard" && len(f.peers) == 0:
+			// A rack of one machine does not need it.
 		case p.name == "overlay" && noOverlay[f.dir.filesystem]:
 			out.fail("kernel", p.name, "slipwayd check --role "+string(o.role)+" --dir DIRECTORY (on ext4 or xfs)",
 				"%s, a %s, cannot hold image layers: %s", f.dir.existing, f.dir.filesystem, p.err)

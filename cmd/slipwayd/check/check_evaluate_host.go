@@ -168,7 +168,7 @@ func (out *findings) links(f *facts) {
 		out.warn("mtu", f.link.name, f.usualMTU(f.link)+" # only if its whole network supports that",
 			"%d: if this link leads to the other nodes, processes get an MTU of %d", f.link.mtu, f.link.mtu-overlayHead)
 	default:
-		out.ok("mtu", f.link.name, "%d: processes get an MTU of %d between nodes", f.link.mtu, f.link.mtu-overlayHead)
+		out.ok("mtu", f.link.name, "%d: processes get an MTU of %d between nodes", f.link.mtu, mtuUsual-overlayHead)
 	}
 }
 
@@ -201,7 +201,7 @@ func (out *findings) port(f *facts, p portFact) {
 		out.ok("port", object, "in use by slipwayd (process %d), for %s", h.pid, p.use)
 	case ourLink(h.device):
 		out.ok("port", object, "in use by device %s of a rack, for %s", h.device, p.use)
-	case p.port == api.WireGuardPort && p.protocol == api.UDP: // a rack without encryption does not need it
+	case p.port == api.WireGuardPort && p.protocol == api.UDP && len(f.peers) == 0: // one machine does not need it
 		out.warn("port", object, fmt.Sprintf("ss -lnup 'sport = :%d'%s", p.port, other), "not free, needed for %s: %s", p.use,
 			p.err)
 	case h.device != "":

@@ -42,7 +42,7 @@ type facts struct {
 
 // featureFact is the result of testing a kernel feature.
 type featureFact struct {
-	name string // overlay, bridge, veth, vxlan, nftables
+	name string // overlay, bridge, veth, vxlan, nftables, wireguard
 	err  string // "" if it works
 }
 

@@ -36,6 +36,7 @@ func hostFaults() []fault {
 		{"kernel not run", roleAgent, func(f *facts) { f.kernel = "5.4.0" }, "kernel", "", statusWarning, "5.10", ""},
 		{"user", roleAgent, func(f *facts) { f.root = false }, "root", "", statusFailed, "needs root", "sudo slipwayd check --role agent"},
 		{"no vxlan", roleAgent, func(f *facts) { f.features[3].err = "operation not supported" }, "kernel", "vxlan", statusFailed, "operation not supported", "modprobe vxlan"},
+		{"no WireGuard", roleAgent, func(f *facts) { f.features[5].err = "neither WireGuard nor TUN" }, "kernel", "wireguard", statusFailed, "nor TUN", "modprobe wireguard"},
 		{"no nftables", roleDev, func(f *facts) { f.features[4].err = "no such file" }, "kernel", "nftables", statusFailed, "no such file", "modprobe nf_tables"},
 		{"no overlay", roleAgent, func(f *facts) { f.features[0].err = "no such device" }, "kernel", "overlay", statusFailed, "no such device", "modprobe overlay"},
 		{"no groups", roleAgent, func(f *facts) { f.cgroup = cgroupFacts{} }, "cgroups", "", statusFailed, "no control groups", "mount -t cgroup2"},
@@ -146,7 +147,11 @@ func networkFaults() []fault {
 		{"web server", roleAgent, taken(80, portOwner{program: "nginx", pid: 7, unit: "nginx.service"}), "port", "tcp/80", statusFailed, "in use by nginx (process 7)", "systemctl disable --now nginx.service (or another port with --http)"},
 		{"by hand", roleServer, taken(7422, portOwner{program: "nc", pid: 8}), "port", "tcp/7422", statusFailed, "nc (process 8)", "kill 8 (or another port with --raft-addr)"},
 		{"nobody known", roleServer, taken(7420, portOwner{}), "port", "tcp/7420", statusFailed, "address already in use", "ss -lnp 'sport = :7420'"},
-		{"a VPN", roleAgent, taken(7425, portOwner{program: "vpn", pid: 9}), "port", "udp/7425", statusWarning, "encrypted network", "--wireguard-addr"},
+		{"a VPN", roleAgent, taken(7425, portOwner{program: "vpn", pid: 9}), "port", "udp/7425", statusFailed, "encrypted network", "--wireguard-addr"},
+		{"a VPN on the only machine", roleAgent, func(f *facts) {
+			taken(7425, portOwner{program: "vpn", pid: 9})(f)
+			f.peers = nil
+		}, "port", "udp/7425", statusWarning, "encrypted network", "--wireguard-addr"},
 		{"flannel", roleAgent, taken(4789, portOwner{device: "flannel.1"}), "port", "udp/4789", statusWarning, "flannel.1", "ip link delete flannel.1"},
 
 		{"unknown name", roleServer, peerIs(dialUnknown), "peer", "10.0.0.12:7420", statusFailed, "does not resolve", "/etc/hosts"},

@@ -169,7 +169,7 @@ func TestCheckThisMachine(t *testing.T) {
 	if f := doc.find("sync", filepath.Join(dir, "not", "there")); !strings.Contains(f.Message, "(p99)") {
 		t.Errorf("syncs: %+v", f)
 	}
-	for _, name := range []string{"overlay", "bridge", "veth", "vxlan", "nftables"} {
+	for _, name := range []string{"overlay", "bridge", "veth", "vxlan", "nftables", "wireguard"} {
 		if f := doc.find("kernel", name); f.Status != statusOK {
 			t.Errorf("kernel: %+v", f)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"slipway/agent/network"
 	"slipway/api"
 	"slipway/internal/quota"
 )
@@ -42,8 +43,8 @@ const probeRules = `table ip slipway_check {
 }
 `
 
-// tryFeatures tests the kernel features that a node needs, one by one. After a container has run, only vxlan is left to
-// test. dir is the directory for the layers of images.
+// tryFeatures tests the kernel features that a node needs, one by one. After a container has run, only those between
+// nodes are left to test. dir is the directory for the layers of images.
 func tryFeatures(ctx context.Context, dir string, containerRan bool) []featureFact {
 	done := make(chan []featureFact)
 	go func() {
@@ -56,7 +57,7 @@ func tryFeatures(ctx context.Context, dir string, containerRan bool) []featureFa
 
 // tryFeaturesHere creates namespaces for this thread, and tests everything in them.
 func tryFeaturesHere(ctx context.Context, dir string, containerRan bool) []featureFact {
-	names := []string{"overlay", "bridge", "veth", "vxlan", "nftables"}
+	names := []string{"overlay", "bridge", "veth", "vxlan", "nftables", "wireguard"}
 	err := unix.Unshare(unix.CLONE_NEWNS | unix.CLONE_NEWNET)
 	if err == nil {
 		err = unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, "")
@@ -73,10 +74,11 @@ func tryFeaturesHere(ctx context.Context, dir string, containerRan bool) []featu
 			return netlink.LinkAdd(&netlink.Vxlan{LinkAttrs: netlink.LinkAttrs{Name: "check-vx"}, VxlanId: 1, Port: vxlanPort})
 		},
 		func() error { return tryRules(ctx) },
+		func() error { return network.AddTunnel("check-wg") },
 	}
 	var out []featureFact
 	for i, name := range names {
-		if containerRan && name != "vxlan" {
+		if containerRan && name != "vxlan" && name != "wireguard" {
 			continue
 		}
 		p := featureFact{name: name}

@@ -54,7 +54,7 @@ func portsOf(o *checkOptions) (out []portFact) {
 		add(api.TCP, o.https, "HTTPS to apps", "https")
 	}
 	if o.role == roleAgent {
-		add(api.UDP, vxlanPort, "the network between processes", "")
+		add(api.UDP, vxlanPort, "the network between processes without encryption", "")
 		add(api.UDP, api.WireGuardPort, "the encrypted network between processes", "wireguard-addr")
 	}
 	return out

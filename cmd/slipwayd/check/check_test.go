@@ -16,17 +16,18 @@ import (
 func healthy(o *checkOptions) *facts {
 	f := &facts{
 		root: true, installer: "apt-get install -y", kernel: "6.1.0-26-amd64",
-		cgroup:   cgroupFacts{version: 2, controllers: strings.Fields("cpuset cpu io memory pids"), boundsSwap: true},
-		dir:      dirFacts{path: "/var/lib/slipway", existing: "/var/lib", filesystem: "ext4", total: 100 * api.GiB, free: 60 * api.GiB, inodes: 1 << 20, inodesAll: 1 << 22},
-		clock:    clockFacts{synchronised: true, errorMax: 4 * time.Millisecond},
-		files:    1 << 20,
-		link:     linkFacts{name: "eth0", mtu: 9001},
-		ports:    portsOf(o),
-		chains:   []chainFact{{family: "ip", table: "filter", name: "FORWARD", hook: "forward", policy: "accept"}},
-		peers:    []peerFact{{addr: "10.0.0.12:7420", link: linkFacts{name: "eth0", mtu: 9001}, hasTime: true, offset: 300 * time.Millisecond, precision: 600 * time.Millisecond}},
-		daemon:   "1.6.20",
-		features: []featureFact{{name: "overlay"}, {name: "bridge"}, {name: "veth"}, {name: "vxlan"}, {name: "nftables"}},
-		swap:     swapFacts{},
+		cgroup: cgroupFacts{version: 2, controllers: strings.Fields("cpuset cpu io memory pids"), boundsSwap: true},
+		dir:    dirFacts{path: "/var/lib/slipway", existing: "/var/lib", filesystem: "ext4", total: 100 * api.GiB, free: 60 * api.GiB, inodes: 1 << 20, inodesAll: 1 << 22},
+		clock:  clockFacts{synchronised: true, errorMax: 4 * time.Millisecond},
+		files:  1 << 20,
+		link:   linkFacts{name: "eth0", mtu: 9001},
+		ports:  portsOf(o),
+		chains: []chainFact{{family: "ip", table: "filter", name: "FORWARD", hook: "forward", policy: "accept"}},
+		peers:  []peerFact{{addr: "10.0.0.12:7420", link: linkFacts{name: "eth0", mtu: 9001}, hasTime: true, offset: 300 * time.Millisecond, precision: 600 * time.Millisecond}},
+		daemon: "1.6.20",
+		features: []featureFact{{name: "overlay"}, {name: "bridge"}, {name: "veth"}, {name: "vxlan"}, {name: "nftables"},
+			{name: "wireguard"}},
+		swap: swapFacts{},
 	}
 	f.forwarding = true
 	f.boot = bootFacts{script: true, parameters: grubDefaults, tool: "update-grub"}

@@ -22,12 +22,12 @@ type pathEnd struct {
 }
 
 func (all *paths) add(v *state.View, from *api.Node) {
-	if from.Paths == nil || from.Status != api.NodeReady {
+	if from.Paths == nil || from.Status != api.NodeReady || condition.IsConnecting(from) {
 		return
 	}
 	for _, broken := range from.Paths.Broken {
 		to, ok := v.Node(broken.To)
-		if !ok || to.Status != api.NodeReady {
+		if !ok || to.Status != api.NodeReady || condition.IsConnecting(to) {
 			continue
 		}
 		text := broken.Describe(from, to)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/condition"
 	"slipway/raftstore/state"
 	"slipway/server/steps"
 )
@@ -25,6 +26,8 @@ type pass struct {
 	outages outages
 	owed    map[api.NodeID]owedTable
 	wake    time.Time
+	// connected has the nodes that are ready, except for those that are still connecting.
+	connected []api.NodeID
 }
 
 // Step updates the inferred conditions of all nodes. Its wake-up is w.Due, which causes no work for other steps.
@@ -34,10 +37,14 @@ func (w *Watch) Step(v *state.View, _ state.Changes, in steps.Input) (cmds []sta
 		p.routers.add(n)
 		p.paths.add(v, n)
 		p.outages.add(n, in.Now)
+		if n.Status == api.NodeReady && !condition.IsConnecting(n) {
+			p.connected = append(p.connected, n.ID)
+		}
 	}
 	for n := range v.Nodes() {
 		cmd := state.SetConditions{Node: n.ID, Inferred: true}
-		for _, c := range []*api.NodeCondition{p.lateRouter(n, w.owed[n.ID]), p.brokenPaths(n), p.flapping(n)} {
+		found := []*api.NodeCondition{p.lateRouter(n, w.owed[n.ID]), p.brokenPaths(n), p.flapping(n), p.connecting(n)}
+		for _, c := range found {
 			if c != nil {
 				cmd.Conditions = append(cmd.Conditions, *c)
 			}

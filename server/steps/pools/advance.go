@@ -1,6 +1,7 @@
 package pools
 
 import (
+	"fmt"
 	"time"
 
 	"slipway/api"
@@ -62,10 +63,10 @@ func (s *step) await(m *pools.Machine, n *api.Node, listed bool) {
 	switch {
 	case n != nil && m.Phase != pools.Joined:
 		s.move(m, pools.Joined, "", "it has joined")
-	case n != nil && n.Status == api.NodeReady:
+	case n != nil && n.Status == api.NodeReady && !condition.IsConnecting(n):
 		s.move(m, pools.Ready, "", "it has joined")
 	case s.since(m.Since) >= limit:
-		s.move(m, pools.Removing, Remove, "it was not ready after %s%s", limit, prefixed(": ", m.Problem))
+		s.move(m, pools.Removing, Remove, "it was not ready after %s%s", limit, prefixed(": ", whyUnready(m, n)))
 		if i, _ := s.f.Machine(m.ID); len(s.f.Machines[i].Hash) == 0 {
 			return // the rack has not asked for it
 		}
@@ -77,6 +78,15 @@ func (s *step) await(m *pools.Machine, n *api.Node, listed bool) {
 	case m.Phase == pools.Asked && s.since(m.Asked) >= askAgain && s.List.Began.Sub(m.Asked) > 0:
 		s.move(m, pools.Asked, Add, "%s", m.Reason) // with the same name, so that there are never two
 	}
+}
+
+// whyUnready returns what is known about a machine that has not become ready. n is its node; nil if it has not joined.
+func whyUnready(m *pools.Machine, n *api.Node) string {
+	if n != nil && condition.IsConnecting(n) {
+		return fmt.Sprintf("WireGuard did not connect it to the other nodes; open UDP port %d between the machines",
+			api.WireGuardPort)
+	}
+	return m.Problem
 }
 
 // replace gives back a machine whose node is silent. A node with data stays on record until an operator removes it.
