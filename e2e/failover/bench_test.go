@@ -46,7 +46,7 @@ func TestBench(t *testing.T) {
 	}
 
 	rows.Add("failover_s", slices.Max(losses), "s", "Patroni", newPeers(t).patroni(r.source).Seconds(), fmt.Sprintf(
-		"power loss of the primary's node until the next acknowledged commit; the slowest of %d, median %.1f s; Patroni once, with its defaults",
+		"power loss of the primary's node until the next acknowledged commit; the slowest of %d, median %.1f s, with WireGuard; Patroni once, with its defaults",
 		benchLosses, bench.Median(losses)))
 	rows.Add("switch_s", slices.Max(switches), "s", "limit", 2,
 		fmt.Sprintf("longest pause of writers in a restart; the slowest of %d", benchSwitches))
@@ -56,6 +56,7 @@ func TestBench(t *testing.T) {
 func TestBenchCommits(t *testing.T) {
 	rows := bench.To(t, "SLIPWAY_BENCH_COMMITS")
 	r := start(t, 3, 3, "mem: 256, durable: true")
+	r.Must("rack", "encrypt", "off") // like the copies by hand
 	writer := r.writerOn(r.whole(3).Standbys[0].NodeName)
 	inRack := func(args string) string {
 		return r.Must("exec", writer, "-a", app, "--", "sh", "-c", "pgbench "+args+` "$DATABASE_URL"`)
@@ -68,7 +69,7 @@ func TestBenchCommits(t *testing.T) {
 		ours, theirs = append(ours, tps(t, inRack(pgbenchRun))), append(theirs, tps(t, byHand(pgbenchRun)))
 	}
 	rows.Add("durable_tps", bench.Median(ours), "1/s", "the same copies by hand", bench.Median(theirs),
-		"pgbench "+pgbenchRun+" from another host; both archive the WAL")
+		"pgbench "+pgbenchRun+" from another host; both archive the WAL, and neither encrypts")
 }
 
 // writerOn returns the process of the writer on a node.

@@ -100,14 +100,14 @@ func networkFaults() []fault {
 	}
 	mtuOf := func(mtu int) func(*facts) { return func(f *facts) { f.link.mtu = mtu } }
 	return []fault{
-		{"small packets", roleAgent, mtuOf(1400), "mtu", "eth0", statusWarning, "processes get an MTU of 1350", "mtu 1500"},
+		{"small packets", roleAgent, mtuOf(1400), "mtu", "eth0", statusWarning, "processes get an MTU of 1320", "mtu 1500"},
 		{"smaller packets", roleAgent, mtuOf(600), "mtu", "eth0", statusFailed, "600", "ip link set dev eth0 mtu"},
 		{"addresses of somebody else", roleServer, func(f *facts) {
 			f.overlaps = []routeFact{{to: netip.MustParsePrefix("10.200.0.0/24"), link: "eth1"}}
 		}, "network", "10.192.0.0/10", statusFailed, "10.200.0.0/24 on eth1", "--network"},
 		{"no route", roleAgent, func(f *facts) { f.link = linkFacts{} }, "mtu", "", statusWarning, "no default route", "ip route"},
 		{"small packets to a peer", roleAgent, func(f *facts) { f.peers[0].link = linkFacts{"wg0", 600} }, "mtu", "10.0.0.12:7420", statusFailed, "600 on wg0", "dev wg0"},
-		{"Tailscale", roleAgent, func(f *facts) { f.peers[0].link = linkFacts{"tailscale0", 1280} }, "mtu", "10.0.0.12:7420", statusWarning, "processes get an MTU of 1230", ""},
+		{"Tailscale", roleAgent, func(f *facts) { f.peers[0].link = linkFacts{"tailscale0", 1280} }, "mtu", "10.0.0.12:7420", statusWarning, "processes get an MTU of 1200", ""},
 		{"no container starts", roleAgent, fails(hostprobe.Start), "container", "start", statusFailed, "cannot start: the cause", "runc"},
 		{"no signals", roleAgent, fails(hostprobe.Signal), "container", "signal", statusFailed, "cannot signal", "apparmor"},
 		{"no rule explains it", roleAgent, fails(hostprobe.Peer), "firewall", "peer", statusFailed, "another process", "ip rule"},
