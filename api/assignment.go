@@ -73,10 +73,19 @@ type BuildAssignment struct {
 	Platforms []string `json:"platforms,omitempty"`
 	// AppCreated tells the app from others that had its name. Older servers do not send it.
 	AppCreated time.Time `json:"app_created,omitzero"`
+	// Team owns the app, and its apps share the results of build steps. It is nil if an older server sent the assignment.
+	Team *BuildTeam `json:"team,omitempty"`
 	// Fork means that strangers wrote the source. No result of its steps may serve another app.
 	Fork bool `json:"fork,omitempty"`
 	// Pulls is zero if an older server sent the assignment.
 	Pulls PullOptions `json:"pulls,omitzero"`
+}
+
+// BuildTeam identifies the team of a build. The zero value stands for all apps without a team.
+type BuildTeam struct {
+	Name TeamName `json:"name,omitempty"`
+	// Created tells the team from others that had its name.
+	Created time.Time `json:"created,omitzero"`
 }
 
 // AssignmentSet is the complete, newest set of assignments for one node.

@@ -22,6 +22,9 @@ type Pull struct {
 	Public bool `json:"public,omitzero" since:"14"`
 	// Unconfirmed means that the build needed the current image of a tag, and only a mirror said which one that is.
 	Unconfirmed bool `json:"unconfirmed,omitzero" since:"15"`
+	// OfFormerTeam means that the image is not public, and that the app has moved to another team since the pull. A
+	// build must not reuse the copy, because the new team may have no login for the image.
+	OfFormerTeam bool `json:"of_former_team,omitzero" since:"16"`
 }
 
 // Unconfirmed reports whether an image of the build may be out of date; see Pull.Unconfirmed.

@@ -12,6 +12,28 @@ type Registry struct {
 	Server   string    `json:"server"` // as in image names: a host, with an optional port
 	Username string    `json:"username"`
 	Changed  time.Time `json:"changed"`
+	// Team owns the login; "" stands for the apps without a team.
+	Team    TeamName        `json:"team,omitzero"`
+	Sharing RegistrySharing `json:"sharing,omitzero"`
+}
+
+// RegistrySharing says whose builds may use a login, besides those of its owner.
+type RegistrySharing struct {
+	Teams []TeamName `json:"teams,omitempty" since:"16"`
+	// All covers the apps without a team, and all teams, including those that are created later.
+	All bool `json:"all,omitzero" since:"16"`
+}
+
+// String lists the teams; "" if the login is not shared.
+func (s RegistrySharing) String() string {
+	if s.All {
+		return "all teams"
+	}
+	names := make([]string, len(s.Teams))
+	for i, team := range s.Teams {
+		names[i] = string(team)
+	}
+	return strings.Join(names, ", ")
 }
 
 // RegistryLogin is the login for a registry. Secret.

@@ -1,40 +1,59 @@
 package build
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
-	"strings"
 
 	"github.com/moby/buildkit/solver/pb"
 	"github.com/opencontainers/go-digest"
+
+	"slipway/api"
 )
 
-// namespaceAttr is the frontend attribute with the namespace of the app. It is no build argument, so neither a
-// Dockerfile nor a user can set it.
-const namespaceAttr = "slipway:namespace"
+// These frontend attributes carry a cacheScope. They are not build arguments, so neither a Dockerfile nor a user can
+// set them.
+const (
+	appScopeAttr    = "slipway:namespace"
+	sharedScopeAttr = "slipway:shared-namespace"
+)
 
-// namespace names the part of the cache that belongs to the app of a job. A later app with the same name has another.
-func (j *Job) namespace() string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d", j.App, j.Build.AppCreated.UnixNano()))
-	if j.Build.Fork {
-		return fmt.Sprintf("%s%x", forkPrefix, sum[:16])
-	}
-	return fmt.Sprintf("%x", sum[:16])
+// cacheScope names the two parts of the cache that a build may use.
+type cacheScope struct {
+	// app has the build contexts, the cache mounts, and the results of the steps that mount a cache or a secret.
+	app string
+	// shared has the results of all other steps.
+	shared string
 }
 
-// forkPrefix begins the namespace of a source that strangers wrote. All of its steps have results of their own.
-const forkPrefix = "fork-"
+// cacheScope returns the parts of the cache that belong to a job's app and to its team. A later app or team with the
+// same name gets other parts, and so does an app that has moved to another team. A job shares nothing if strangers
+// wrote its source, or if its team is unknown.
+func (j *Job) cacheScope() cacheScope {
+	team := cmp.Or(j.Build.Team, &api.BuildTeam{})
+	shared := hashName(fmt.Sprintf("team %q %d", team.Name, team.Created.UnixNano()))
+	app := hashName(fmt.Sprintf("app %q %d %s %t", j.App, j.Build.AppCreated.UnixNano(), shared, j.Build.Fork))
+	if j.Build.Fork || j.Build.Team == nil {
+		shared = app
+	}
+	return cacheScope{app: app, shared: shared}
+}
 
-// keepApart changes the steps of a build so that they use only the cache of one namespace. See confine for what that
-// means for a step. Steps refer to each other by their digests, so all that follow a changed one change too.
-func keepApart(def *pb.Definition, namespace string) error {
+func hashName(text string) string { return fmt.Sprintf("%.16x", sha256.Sum256([]byte(text))) }
+
+// keepApart changes the steps of a build so that they use only the cache of one scope. See confine for what that means
+// for a step. Steps refer to each other by their digests, so all that follow a changed one change too.
+func keepApart(def *pb.Definition, scope cacheScope) error {
 	renamed := map[string]string{}
 	for i, doc := range def.Def { // each step comes after its inputs
 		var op pb.Op
 		if err := op.UnmarshalVT(doc); err != nil {
 			return fmt.Errorf("read a step of the build: %w", err)
 		}
-		changed := confine(op.GetExec(), namespace)
+		changed := op.GetExec() != nil
+		if changed {
+			confine(op.GetExec(), scope)
+		}
 		for _, input := range op.Inputs {
 			if name, ok := renamed[input.Digest]; ok {
 				input.Digest, changed = name, true
@@ -56,26 +75,28 @@ func keepApart(def *pb.Definition, namespace string) error {
 	return nil
 }
 
-// confine moves the cache mounts of a step into a namespace, and reports whether it has changed the step.
+// confine ties the result of a step that runs a command, and its cache mounts, to a scope.
 //
-// The engine finds the result of a step by a key that leaves out what cache mounts and secrets contain. An equal step
-// of another app would get that result, with whatever was copied from them. So such a step also mounts an optional
-// secret with the name of the namespace. There is none, so nothing is mounted, but the name is part of the key.
-func confine(step *pb.ExecOp, namespace string) bool {
-	private := len(step.GetSecretenv()) > 0 || step != nil && strings.HasPrefix(namespace, forkPrefix)
-	for _, m := range step.GetMounts() {
+// The engine finds the result of a step by a key that leaves out what the command downloads or generates, and what its
+// cache mounts and secrets contain. An equal step of anybody else would get that result. So each step also mounts an
+// optional secret that is named after the scope. There is no such secret, so nothing is mounted, but its name is part
+// of the key. Other steps only copy files, and their keys cover those files.
+func confine(step *pb.ExecOp, scope cacheScope) {
+	private := len(step.Secretenv) > 0
+	for _, m := range step.Mounts {
 		if m.CacheOpt != nil {
-			m.CacheOpt.ID = namespace + "/" + m.CacheOpt.ID
+			m.CacheOpt.ID = scope.app + "/" + m.CacheOpt.ID
 		}
 		private = private || m.MountType == pb.MountType_CACHE || m.MountType == pb.MountType_SECRET
 	}
+	owner := scope.shared
 	if private {
-		step.Mounts = append(step.Mounts, &pb.Mount{
-			Input: int64(pb.Empty), Output: int64(pb.SkipOutput), Dest: "/run/secrets/." + namespace,
-			MountType: pb.MountType_SECRET, SecretOpt: &pb.SecretOpt{ID: "slipway:" + namespace, Optional: true},
-		})
+		owner = scope.app
 	}
-	return private
+	step.Mounts = append(step.Mounts, &pb.Mount{
+		Input: int64(pb.Empty), Output: int64(pb.SkipOutput), Dest: "/run/secrets/." + owner,
+		MountType: pb.MountType_SECRET, SecretOpt: &pb.SecretOpt{ID: "slipway:" + owner, Optional: true},
+	})
 }
 
 // rekey returns what is known about steps, by their new digests.

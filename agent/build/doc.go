@@ -23,6 +23,7 @@
 // - "# syntax=" lines are ignored, and entitlements (host network, insecure steps) are not given.
 // - A source policy refuses images of other apps.
 // - Each app has its own cache mounts, and its own results of the steps that use those or secrets.
+// - The results of other steps are shared only within a team.
 // - All steps share one limit of memory and of processes; the engine has its own.
 // - A build may take an hour.
 // - A source archive is read by unpack, which trusts nothing, and creates no file with a name from it.

@@ -85,11 +85,13 @@ type maskingClient struct {
 }
 
 // Solve hides values in the names of steps, which the engine prints and stores in its cache. It also keeps the
-// steps to the cache of their app.
+// steps to the cache of their app and team.
 func (d *maskingClient) Solve(ctx context.Context, req gateway.SolveRequest) (*gateway.Result, error) {
 	if req.Definition != nil {
 		req.Definition = req.Definition.CloneVT() // the frontend keeps using its own
-		if err := keepApart(req.Definition, d.BuildOpts().Opts[namespaceAttr]); err != nil {
+		opts := d.BuildOpts().Opts
+		scope := cacheScope{app: opts[appScopeAttr], shared: opts[sharedScopeAttr]}
+		if err := keepApart(req.Definition, scope); err != nil {
 			return nil, err
 		}
 		for _, step := range req.Definition.Metadata {

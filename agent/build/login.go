@@ -58,7 +58,7 @@ func (f externalTransport) login(registry string) (api.RegistryLogin, authn.Auth
 }
 
 // explainLogin explains the error of a registry that rejected its login. Other errors are returned unchanged.
-func explainLogin(l api.RegistryLogin, err error) error {
+func explainLogin(l api.RegistryLogin, team api.TeamName, err error) error {
 	t, ok := errors.AsType[*transport.Error](err)
 	if l.Server == "" || !ok || t.StatusCode != http.StatusUnauthorized && t.StatusCode != http.StatusForbidden {
 		return err
@@ -69,14 +69,27 @@ func explainLogin(l api.RegistryLogin, err error) error {
 	}
 	if api.ECRRegion(l.Server) != "" {
 		return api.Errorf(api.CodeInvalid, "registry %s refuses it to user %s, and passwords of ECR expire after 12 hours; "+
-			"give the rack an access key instead: slipway rack registries add %[1]s ACCESS_KEY_ID: %[3]w",
-			l.Server, l.Username, err)
+			"give the rack an access key instead: %s: %w", l.Server, l.Username,
+			addLoginCommand(l.Server, "ACCESS_KEY_ID", team), err)
 	}
 	return api.Errorf(api.CodeInvalid, "registry %s refuses it to user %s, whose password may be wrong; %s: %w", l.Server,
-		l.Username, giveLogin(l.Server), err)
+		l.Username, giveLogin(l.Server, team), err)
 }
 
 // giveLogin says what to do about a registry that requires a login.
-func giveLogin(server string) string {
-	return fmt.Sprintf("give the rack a login that may pull it: slipway rack registries add %s USER", server)
+func giveLogin(server string, team api.TeamName) string {
+	if team == "" {
+		return "give the rack a login that may pull it: " + addLoginCommand(server, "USER", team)
+	}
+	return fmt.Sprintf("ask an admin to give team %s a login that may pull it: %s", team,
+		addLoginCommand(server, "USER", team))
+}
+
+// addLoginCommand returns the command that gives the builds of a team a login.
+func addLoginCommand(server, user string, team api.TeamName) string {
+	command := fmt.Sprintf("slipway rack registries add %s %s", server, user)
+	if team != "" {
+		command += " --team " + string(team)
+	}
+	return command
 }

@@ -25,6 +25,7 @@ var (
 // registryError is an error that a registry outside the rack has caused.
 type registryError struct {
 	server string
+	team   api.TeamName // of the build
 	err    error
 }
 
@@ -106,10 +107,10 @@ func (e *registryError) explain(what string) *api.Error {
 	switch status := statusOf(e); status {
 	case http.StatusNotFound, http.StatusUnauthorized, http.StatusForbidden:
 		return api.Errorf(api.CodeInvalid, "%s does not exist, or needs a login: %w; check its name and tag, or %s",
-			what, e, giveLogin(e.server))
+			what, e, giveLogin(e.server, e.team))
 	case http.StatusTooManyRequests:
 		return api.Errorf(api.CodeUnavailable, "%s: the rate limit of %s is reached (429): %w; try again later, set "+
-			"registry_mirrors in the rack file, or log in: slipway rack registries add %s USER", what, e.server, e, e.server)
+			"registry_mirrors in the rack file, or log in: %s", what, e.server, e, addLoginCommand(e.server, "USER", e.team))
 	case 0:
 		return api.Errorf(api.CodeUnavailable, "%s: %s cannot be reached: %w; check the image's name and the node's "+
 			"network, and try again", what, e.server, e)

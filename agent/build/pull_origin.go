@@ -36,6 +36,7 @@ type origin struct {
 	ref   name.Reference
 	login api.RegistryLogin   // empty if the build has none for the registry
 	auth  authn.Authenticator // nil until the login is exchanged
+	team  api.TeamName        // of the build
 	// exchange is Job.Exchange.
 	exchange func(ctx context.Context, server string) (api.RegistryLogin, error)
 	// authorized adds tokens to the requests of plain, and renews them. It is set by connect.
@@ -45,7 +46,8 @@ type origin struct {
 func (p *puller) newOrigin(ref name.Reference, logins []api.RegistryLogin) *origin {
 	external := externalTransport{limitedTransport{p.upstream, p.silence}, logins}
 	login, auth := external.login(ref.Context().RegistryStr())
-	return &origin{ref: ref, login: login, auth: auth, exchange: p.job.Exchange, plain: external}
+	team := cmp.Or(p.job.Build.Team, &api.BuildTeam{}).Name
+	return &origin{ref: ref, login: login, auth: auth, team: team, exchange: p.job.Exchange, plain: external}
 }
 
 func (o *origin) connect(ctx context.Context) (err error) {
@@ -72,7 +74,7 @@ func (o *origin) head(ctx context.Context) string {
 
 // blame marks an error as caused by the registry.
 func (o *origin) blame(err error) error {
-	return &registryError{server: serverOf(o.ref), err: explainLogin(o.login, err)}
+	return &registryError{server: serverOf(o.ref), team: o.team, err: explainLogin(o.login, o.team, err)}
 }
 
 // serverOf returns the registry of an image as users write it, such as docker.io.

@@ -68,6 +68,9 @@ func (p *puller) reuseOrigin(ctx context.Context, w wanted, origin string) (*api
 // reuse gives the app the first of some earlier pulls that the rack still has; nil if it has none of them.
 func (p *puller) reuse(ctx context.Context, w wanted, earlier []api.Pull) (*api.Pull, error) {
 	for _, pull := range earlier {
+		if pull.OfFormerTeam {
+			continue
+		}
 		present, err := p.has(ctx, pull.Image)
 		if err != nil {
 			return nil, err

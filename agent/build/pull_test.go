@@ -279,6 +279,27 @@ func TestPullsShareNothingPrivate(t *testing.T) {
 	x.fails("blog", "image", "registry.test/shop:1", api.CodeInvalid, "does not exist")
 }
 
+func TestAMovedAppNeedsALoginOfItsNewTeam(t *testing.T) {
+	x := newPullTest(t)
+	private := someImage()
+	ref := x.Push(t, "private/app:1", private)
+	login := []api.RegistryLogin{{Server: x.Addr, Username: internet.User, Password: internet.Password}}
+	x.build.Registries = login
+	pinned := ref + "@" + x.gets("shop", "FROM", ref, private).Digest
+	x.build.Registries = nil
+	x.gets("shop", "FROM", pinned, private)
+
+	x.build.Team = &api.BuildTeam{Name: "blue"}
+	for i := range x.known {
+		x.known[i].OfFormerTeam = true
+	}
+	for _, image := range []string{ref, pinned} {
+		x.fails("shop", "FROM", image, api.CodeInvalid, "slipway rack registries add "+x.Addr+" USER --team blue")
+	}
+	x.build.Registries = login
+	x.gets("shop", "FROM", pinned, private)
+}
+
 func TestPullsPreferPushedImagesAndThenTheMirror(t *testing.T) {
 	x := newPullTest(t)
 	original, mirrored, pushed := someImage(), someImage(), someImage()

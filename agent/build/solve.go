@@ -33,7 +33,7 @@ func (b *Builder) solve(
 	evictions := b.evictions.Load()
 	defer func() { err = b.explainEviction(err, evictions) }()
 	what := "build of service " + joinNames(p.services)
-	contextName := job.namespace() + "." + string(p.services[0])
+	contextName := job.cacheScope().app + "." + string(p.services[0])
 	key, err := b.contexts.take(contextName)
 	if err != nil {
 		return api.Image{}, fmt.Errorf("%s: %w", what, err)
@@ -108,11 +108,13 @@ func solveOptions(job *Job, p *plan, contextKey string) (client.SolveOpt, error)
 	if err != nil {
 		return client.SolveOpt{}, err
 	}
+	scope := job.cacheScope()
 	attrs := map[string]string{
-		"cmdline":     "builtin", // never run the foreign program that a "# syntax=" line names
-		"filename":    p.dockerfile,
-		secretsAttr:   string(values),
-		namespaceAttr: job.namespace(),
+		"cmdline":       "builtin", // never run the foreign program that a "# syntax=" line names
+		"filename":      p.dockerfile,
+		secretsAttr:     string(values),
+		appScopeAttr:    scope.app,
+		sharedScopeAttr: scope.shared,
 	}
 	if p.target != "" {
 		attrs["target"] = p.target

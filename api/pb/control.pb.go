@@ -7278,6 +7278,7 @@ type PutRegistryRequest struct {
 	Username      string                 `protobuf:"bytes,2,opt,name=username,proto3" json:"username,omitempty"`
 	Password      string                 `protobuf:"bytes,3,opt,name=password,proto3" json:"password,omitempty"`
 	RequestId     string                 `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	Team          string                 `protobuf:"bytes,5,opt,name=team,proto3" json:"team,omitempty"` // owns the login; empty for the apps without a team
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7340,17 +7341,101 @@ func (x *PutRegistryRequest) GetRequestId() string {
 	return ""
 }
 
+func (x *PutRegistryRequest) GetTeam() string {
+	if x != nil {
+		return x.Team
+	}
+	return ""
+}
+
+type ShareRegistryRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Server        string                 `protobuf:"bytes,1,opt,name=server,proto3" json:"server,omitempty"`
+	Team          string                 `protobuf:"bytes,2,opt,name=team,proto3" json:"team,omitempty"`   // owns the login; empty for the apps without a team
+	Teams         []string               `protobuf:"bytes,3,rep,name=teams,proto3" json:"teams,omitempty"` // replaces the teams that the login was shared with
+	All           bool                   `protobuf:"varint,4,opt,name=all,proto3" json:"all,omitempty"`    // instead of teams: all teams, and the apps without a team
+	RequestId     string                 `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ShareRegistryRequest) Reset() {
+	*x = ShareRegistryRequest{}
+	mi := &file_control_proto_msgTypes[119]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ShareRegistryRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ShareRegistryRequest) ProtoMessage() {}
+
+func (x *ShareRegistryRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_control_proto_msgTypes[119]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ShareRegistryRequest.ProtoReflect.Descriptor instead.
+func (*ShareRegistryRequest) Descriptor() ([]byte, []int) {
+	return file_control_proto_rawDescGZIP(), []int{119}
+}
+
+func (x *ShareRegistryRequest) GetServer() string {
+	if x != nil {
+		return x.Server
+	}
+	return ""
+}
+
+func (x *ShareRegistryRequest) GetTeam() string {
+	if x != nil {
+		return x.Team
+	}
+	return ""
+}
+
+func (x *ShareRegistryRequest) GetTeams() []string {
+	if x != nil {
+		return x.Teams
+	}
+	return nil
+}
+
+func (x *ShareRegistryRequest) GetAll() bool {
+	if x != nil {
+		return x.All
+	}
+	return false
+}
+
+func (x *ShareRegistryRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
 type RemoveRegistryRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Server        string                 `protobuf:"bytes,1,opt,name=server,proto3" json:"server,omitempty"`
 	RequestId     string                 `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	Team          string                 `protobuf:"bytes,3,opt,name=team,proto3" json:"team,omitempty"` // owns the login; empty for the apps without a team
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RemoveRegistryRequest) Reset() {
 	*x = RemoveRegistryRequest{}
-	mi := &file_control_proto_msgTypes[119]
+	mi := &file_control_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7362,7 +7447,7 @@ func (x *RemoveRegistryRequest) String() string {
 func (*RemoveRegistryRequest) ProtoMessage() {}
 
 func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[119]
+	mi := &file_control_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7375,7 +7460,7 @@ func (x *RemoveRegistryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegistryRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRegistryRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{119}
+	return file_control_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *RemoveRegistryRequest) GetServer() string {
@@ -7392,6 +7477,13 @@ func (x *RemoveRegistryRequest) GetRequestId() string {
 	return ""
 }
 
+func (x *RemoveRegistryRequest) GetTeam() string {
+	if x != nil {
+		return x.Team
+	}
+	return ""
+}
+
 type ListTokensRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -7400,7 +7492,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_control_proto_msgTypes[120]
+	mi := &file_control_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7412,7 +7504,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[120]
+	mi := &file_control_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7425,7 +7517,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{120}
+	return file_control_proto_rawDescGZIP(), []int{121}
 }
 
 type CreateTokenRequest struct {
@@ -7443,7 +7535,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_control_proto_msgTypes[121]
+	mi := &file_control_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7455,7 +7547,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[121]
+	mi := &file_control_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7468,7 +7560,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{121}
+	return file_control_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *CreateTokenRequest) GetName() string {
@@ -7530,7 +7622,7 @@ type CreateTokenReply struct {
 
 func (x *CreateTokenReply) Reset() {
 	*x = CreateTokenReply{}
-	mi := &file_control_proto_msgTypes[122]
+	mi := &file_control_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7542,7 +7634,7 @@ func (x *CreateTokenReply) String() string {
 func (*CreateTokenReply) ProtoMessage() {}
 
 func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[122]
+	mi := &file_control_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7555,7 +7647,7 @@ func (x *CreateTokenReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenReply.ProtoReflect.Descriptor instead.
 func (*CreateTokenReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{122}
+	return file_control_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *CreateTokenReply) GetToken() []byte {
@@ -7582,7 +7674,7 @@ type TokenRequest struct {
 
 func (x *TokenRequest) Reset() {
 	*x = TokenRequest{}
-	mi := &file_control_proto_msgTypes[123]
+	mi := &file_control_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7594,7 +7686,7 @@ func (x *TokenRequest) String() string {
 func (*TokenRequest) ProtoMessage() {}
 
 func (x *TokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[123]
+	mi := &file_control_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7607,7 +7699,7 @@ func (x *TokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRequest.ProtoReflect.Descriptor instead.
 func (*TokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{123}
+	return file_control_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *TokenRequest) GetToken() string {
@@ -7634,7 +7726,7 @@ type RotateJoinTokenRequest struct {
 
 func (x *RotateJoinTokenRequest) Reset() {
 	*x = RotateJoinTokenRequest{}
-	mi := &file_control_proto_msgTypes[124]
+	mi := &file_control_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7646,7 +7738,7 @@ func (x *RotateJoinTokenRequest) String() string {
 func (*RotateJoinTokenRequest) ProtoMessage() {}
 
 func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[124]
+	mi := &file_control_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7659,7 +7751,7 @@ func (x *RotateJoinTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateJoinTokenRequest.ProtoReflect.Descriptor instead.
 func (*RotateJoinTokenRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{124}
+	return file_control_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *RotateJoinTokenRequest) GetRole() string {
@@ -7684,7 +7776,7 @@ type GetLoginsRequest struct {
 
 func (x *GetLoginsRequest) Reset() {
 	*x = GetLoginsRequest{}
-	mi := &file_control_proto_msgTypes[125]
+	mi := &file_control_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7696,7 +7788,7 @@ func (x *GetLoginsRequest) String() string {
 func (*GetLoginsRequest) ProtoMessage() {}
 
 func (x *GetLoginsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[125]
+	mi := &file_control_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7709,7 +7801,7 @@ func (x *GetLoginsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoginsRequest.ProtoReflect.Descriptor instead.
 func (*GetLoginsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{125}
+	return file_control_proto_rawDescGZIP(), []int{126}
 }
 
 type PutLoginProviderRequest struct {
@@ -7723,7 +7815,7 @@ type PutLoginProviderRequest struct {
 
 func (x *PutLoginProviderRequest) Reset() {
 	*x = PutLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[126]
+	mi := &file_control_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7735,7 +7827,7 @@ func (x *PutLoginProviderRequest) String() string {
 func (*PutLoginProviderRequest) ProtoMessage() {}
 
 func (x *PutLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[126]
+	mi := &file_control_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7748,7 +7840,7 @@ func (x *PutLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*PutLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{126}
+	return file_control_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *PutLoginProviderRequest) GetProvider() []byte {
@@ -7781,7 +7873,7 @@ type RemoveLoginProviderRequest struct {
 
 func (x *RemoveLoginProviderRequest) Reset() {
 	*x = RemoveLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[127]
+	mi := &file_control_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7793,7 +7885,7 @@ func (x *RemoveLoginProviderRequest) String() string {
 func (*RemoveLoginProviderRequest) ProtoMessage() {}
 
 func (x *RemoveLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[127]
+	mi := &file_control_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7806,7 +7898,7 @@ func (x *RemoveLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*RemoveLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{127}
+	return file_control_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *RemoveLoginProviderRequest) GetRequestId() string {
@@ -7826,7 +7918,7 @@ type PutLoginRuleRequest struct {
 
 func (x *PutLoginRuleRequest) Reset() {
 	*x = PutLoginRuleRequest{}
-	mi := &file_control_proto_msgTypes[128]
+	mi := &file_control_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7838,7 +7930,7 @@ func (x *PutLoginRuleRequest) String() string {
 func (*PutLoginRuleRequest) ProtoMessage() {}
 
 func (x *PutLoginRuleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[128]
+	mi := &file_control_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7851,7 +7943,7 @@ func (x *PutLoginRuleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutLoginRuleRequest.ProtoReflect.Descriptor instead.
 func (*PutLoginRuleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{128}
+	return file_control_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *PutLoginRuleRequest) GetRule() []byte {
@@ -7879,7 +7971,7 @@ type LoginNameRequest struct {
 
 func (x *LoginNameRequest) Reset() {
 	*x = LoginNameRequest{}
-	mi := &file_control_proto_msgTypes[129]
+	mi := &file_control_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7891,7 +7983,7 @@ func (x *LoginNameRequest) String() string {
 func (*LoginNameRequest) ProtoMessage() {}
 
 func (x *LoginNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[129]
+	mi := &file_control_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7904,7 +7996,7 @@ func (x *LoginNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginNameRequest.ProtoReflect.Descriptor instead.
 func (*LoginNameRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{129}
+	return file_control_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *LoginNameRequest) GetName() string {
@@ -7936,7 +8028,7 @@ type GetLoginProviderRequest struct {
 
 func (x *GetLoginProviderRequest) Reset() {
 	*x = GetLoginProviderRequest{}
-	mi := &file_control_proto_msgTypes[130]
+	mi := &file_control_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7948,7 +8040,7 @@ func (x *GetLoginProviderRequest) String() string {
 func (*GetLoginProviderRequest) ProtoMessage() {}
 
 func (x *GetLoginProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[130]
+	mi := &file_control_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7961,7 +8053,7 @@ func (x *GetLoginProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetLoginProviderRequest.ProtoReflect.Descriptor instead.
 func (*GetLoginProviderRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{130}
+	return file_control_proto_rawDescGZIP(), []int{131}
 }
 
 type BeginLoginRequest struct {
@@ -7974,7 +8066,7 @@ type BeginLoginRequest struct {
 
 func (x *BeginLoginRequest) Reset() {
 	*x = BeginLoginRequest{}
-	mi := &file_control_proto_msgTypes[131]
+	mi := &file_control_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7986,7 +8078,7 @@ func (x *BeginLoginRequest) String() string {
 func (*BeginLoginRequest) ProtoMessage() {}
 
 func (x *BeginLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[131]
+	mi := &file_control_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7999,7 +8091,7 @@ func (x *BeginLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginLoginRequest.ProtoReflect.Descriptor instead.
 func (*BeginLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{131}
+	return file_control_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *BeginLoginRequest) GetSeed() string {
@@ -8025,7 +8117,7 @@ type BeginLoginReply struct {
 
 func (x *BeginLoginReply) Reset() {
 	*x = BeginLoginReply{}
-	mi := &file_control_proto_msgTypes[132]
+	mi := &file_control_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8037,7 +8129,7 @@ func (x *BeginLoginReply) String() string {
 func (*BeginLoginReply) ProtoMessage() {}
 
 func (x *BeginLoginReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[132]
+	mi := &file_control_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8050,7 +8142,7 @@ func (x *BeginLoginReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginLoginReply.ProtoReflect.Descriptor instead.
 func (*BeginLoginReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{132}
+	return file_control_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *BeginLoginReply) GetUrl() string {
@@ -8071,7 +8163,7 @@ type FinishLoginRequest struct {
 
 func (x *FinishLoginRequest) Reset() {
 	*x = FinishLoginRequest{}
-	mi := &file_control_proto_msgTypes[133]
+	mi := &file_control_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8083,7 +8175,7 @@ func (x *FinishLoginRequest) String() string {
 func (*FinishLoginRequest) ProtoMessage() {}
 
 func (x *FinishLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[133]
+	mi := &file_control_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8096,7 +8188,7 @@ func (x *FinishLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishLoginRequest.ProtoReflect.Descriptor instead.
 func (*FinishLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{133}
+	return file_control_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *FinishLoginRequest) GetBegun() *BeginLoginRequest {
@@ -8130,7 +8222,7 @@ type LoginReply struct {
 
 func (x *LoginReply) Reset() {
 	*x = LoginReply{}
-	mi := &file_control_proto_msgTypes[134]
+	mi := &file_control_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8142,7 +8234,7 @@ func (x *LoginReply) String() string {
 func (*LoginReply) ProtoMessage() {}
 
 func (x *LoginReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[134]
+	mi := &file_control_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8155,7 +8247,7 @@ func (x *LoginReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoginReply.ProtoReflect.Descriptor instead.
 func (*LoginReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{134}
+	return file_control_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *LoginReply) GetToken() []byte {
@@ -8181,7 +8273,7 @@ type BeginDeviceLoginRequest struct {
 
 func (x *BeginDeviceLoginRequest) Reset() {
 	*x = BeginDeviceLoginRequest{}
-	mi := &file_control_proto_msgTypes[135]
+	mi := &file_control_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8193,7 +8285,7 @@ func (x *BeginDeviceLoginRequest) String() string {
 func (*BeginDeviceLoginRequest) ProtoMessage() {}
 
 func (x *BeginDeviceLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[135]
+	mi := &file_control_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8206,7 +8298,7 @@ func (x *BeginDeviceLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginDeviceLoginRequest.ProtoReflect.Descriptor instead.
 func (*BeginDeviceLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{135}
+	return file_control_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *BeginDeviceLoginRequest) GetFrom() string {
@@ -8225,7 +8317,7 @@ type DeviceLoginRequest struct {
 
 func (x *DeviceLoginRequest) Reset() {
 	*x = DeviceLoginRequest{}
-	mi := &file_control_proto_msgTypes[136]
+	mi := &file_control_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8237,7 +8329,7 @@ func (x *DeviceLoginRequest) String() string {
 func (*DeviceLoginRequest) ProtoMessage() {}
 
 func (x *DeviceLoginRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[136]
+	mi := &file_control_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8250,7 +8342,7 @@ func (x *DeviceLoginRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceLoginRequest.ProtoReflect.Descriptor instead.
 func (*DeviceLoginRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{136}
+	return file_control_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *DeviceLoginRequest) GetRequest() string {
@@ -8269,7 +8361,7 @@ type LogInJobRequest struct {
 
 func (x *LogInJobRequest) Reset() {
 	*x = LogInJobRequest{}
-	mi := &file_control_proto_msgTypes[137]
+	mi := &file_control_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8281,7 +8373,7 @@ func (x *LogInJobRequest) String() string {
 func (*LogInJobRequest) ProtoMessage() {}
 
 func (x *LogInJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[137]
+	mi := &file_control_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8294,7 +8386,7 @@ func (x *LogInJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogInJobRequest.ProtoReflect.Descriptor instead.
 func (*LogInJobRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{137}
+	return file_control_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *LogInJobRequest) GetIdToken() string {
@@ -8312,7 +8404,7 @@ type GetCallerRequest struct {
 
 func (x *GetCallerRequest) Reset() {
 	*x = GetCallerRequest{}
-	mi := &file_control_proto_msgTypes[138]
+	mi := &file_control_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8324,7 +8416,7 @@ func (x *GetCallerRequest) String() string {
 func (*GetCallerRequest) ProtoMessage() {}
 
 func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[138]
+	mi := &file_control_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8337,7 +8429,7 @@ func (x *GetCallerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCallerRequest.ProtoReflect.Descriptor instead.
 func (*GetCallerRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{138}
+	return file_control_proto_rawDescGZIP(), []int{139}
 }
 
 type OpenConsoleRequest struct {
@@ -8348,7 +8440,7 @@ type OpenConsoleRequest struct {
 
 func (x *OpenConsoleRequest) Reset() {
 	*x = OpenConsoleRequest{}
-	mi := &file_control_proto_msgTypes[139]
+	mi := &file_control_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8360,7 +8452,7 @@ func (x *OpenConsoleRequest) String() string {
 func (*OpenConsoleRequest) ProtoMessage() {}
 
 func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[139]
+	mi := &file_control_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8373,7 +8465,7 @@ func (x *OpenConsoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenConsoleRequest.ProtoReflect.Descriptor instead.
 func (*OpenConsoleRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{139}
+	return file_control_proto_rawDescGZIP(), []int{140}
 }
 
 type SignInRequest struct {
@@ -8384,7 +8476,7 @@ type SignInRequest struct {
 
 func (x *SignInRequest) Reset() {
 	*x = SignInRequest{}
-	mi := &file_control_proto_msgTypes[140]
+	mi := &file_control_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8396,7 +8488,7 @@ func (x *SignInRequest) String() string {
 func (*SignInRequest) ProtoMessage() {}
 
 func (x *SignInRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[140]
+	mi := &file_control_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8409,7 +8501,7 @@ func (x *SignInRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInRequest.ProtoReflect.Descriptor instead.
 func (*SignInRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{140}
+	return file_control_proto_rawDescGZIP(), []int{141}
 }
 
 type SignOutRequest struct {
@@ -8420,7 +8512,7 @@ type SignOutRequest struct {
 
 func (x *SignOutRequest) Reset() {
 	*x = SignOutRequest{}
-	mi := &file_control_proto_msgTypes[141]
+	mi := &file_control_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8432,7 +8524,7 @@ func (x *SignOutRequest) String() string {
 func (*SignOutRequest) ProtoMessage() {}
 
 func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[141]
+	mi := &file_control_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8445,7 +8537,7 @@ func (x *SignOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutRequest.ProtoReflect.Descriptor instead.
 func (*SignOutRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{141}
+	return file_control_proto_rawDescGZIP(), []int{142}
 }
 
 type PassReply struct {
@@ -8459,7 +8551,7 @@ type PassReply struct {
 
 func (x *PassReply) Reset() {
 	*x = PassReply{}
-	mi := &file_control_proto_msgTypes[142]
+	mi := &file_control_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8471,7 +8563,7 @@ func (x *PassReply) String() string {
 func (*PassReply) ProtoMessage() {}
 
 func (x *PassReply) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[142]
+	mi := &file_control_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8484,7 +8576,7 @@ func (x *PassReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassReply.ProtoReflect.Descriptor instead.
 func (*PassReply) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{142}
+	return file_control_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *PassReply) GetSecret() string {
@@ -8516,7 +8608,7 @@ type ListPoolsRequest struct {
 
 func (x *ListPoolsRequest) Reset() {
 	*x = ListPoolsRequest{}
-	mi := &file_control_proto_msgTypes[143]
+	mi := &file_control_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8528,7 +8620,7 @@ func (x *ListPoolsRequest) String() string {
 func (*ListPoolsRequest) ProtoMessage() {}
 
 func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[143]
+	mi := &file_control_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8541,7 +8633,7 @@ func (x *ListPoolsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolsRequest.ProtoReflect.Descriptor instead.
 func (*ListPoolsRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{143}
+	return file_control_proto_rawDescGZIP(), []int{144}
 }
 
 type PutPoolRequest struct {
@@ -8554,7 +8646,7 @@ type PutPoolRequest struct {
 
 func (x *PutPoolRequest) Reset() {
 	*x = PutPoolRequest{}
-	mi := &file_control_proto_msgTypes[144]
+	mi := &file_control_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8566,7 +8658,7 @@ func (x *PutPoolRequest) String() string {
 func (*PutPoolRequest) ProtoMessage() {}
 
 func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[144]
+	mi := &file_control_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8579,7 +8671,7 @@ func (x *PutPoolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPoolRequest.ProtoReflect.Descriptor instead.
 func (*PutPoolRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{144}
+	return file_control_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *PutPoolRequest) GetPool() []byte {
@@ -8608,7 +8700,7 @@ type ListProcessesRequest struct {
 
 func (x *ListProcessesRequest) Reset() {
 	*x = ListProcessesRequest{}
-	mi := &file_control_proto_msgTypes[145]
+	mi := &file_control_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8620,7 +8712,7 @@ func (x *ListProcessesRequest) String() string {
 func (*ListProcessesRequest) ProtoMessage() {}
 
 func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[145]
+	mi := &file_control_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8633,7 +8725,7 @@ func (x *ListProcessesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListProcessesRequest.ProtoReflect.Descriptor instead.
 func (*ListProcessesRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{145}
+	return file_control_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *ListProcessesRequest) GetApp() string {
@@ -8685,7 +8777,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_control_proto_msgTypes[146]
+	mi := &file_control_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8697,7 +8789,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[146]
+	mi := &file_control_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8710,7 +8802,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{146}
+	return file_control_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *RunRequest) GetApp() string {
@@ -8828,7 +8920,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_control_proto_msgTypes[147]
+	mi := &file_control_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8840,7 +8932,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[147]
+	mi := &file_control_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8853,7 +8945,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{147}
+	return file_control_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *Frame) GetKind() isFrame_Kind {
@@ -9074,7 +9166,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_control_proto_msgTypes[148]
+	mi := &file_control_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9086,7 +9178,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[148]
+	mi := &file_control_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9099,7 +9191,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{148}
+	return file_control_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *Open) GetKind() string {
@@ -9238,7 +9330,7 @@ type Resize struct {
 
 func (x *Resize) Reset() {
 	*x = Resize{}
-	mi := &file_control_proto_msgTypes[149]
+	mi := &file_control_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9250,7 +9342,7 @@ func (x *Resize) String() string {
 func (*Resize) ProtoMessage() {}
 
 func (x *Resize) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[149]
+	mi := &file_control_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9263,7 +9355,7 @@ func (x *Resize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resize.ProtoReflect.Descriptor instead.
 func (*Resize) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{149}
+	return file_control_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *Resize) GetRows() uint32 {
@@ -9289,7 +9381,7 @@ type Exit struct {
 
 func (x *Exit) Reset() {
 	*x = Exit{}
-	mi := &file_control_proto_msgTypes[150]
+	mi := &file_control_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9301,7 +9393,7 @@ func (x *Exit) String() string {
 func (*Exit) ProtoMessage() {}
 
 func (x *Exit) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[150]
+	mi := &file_control_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9314,7 +9406,7 @@ func (x *Exit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exit.ProtoReflect.Descriptor instead.
 func (*Exit) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{150}
+	return file_control_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *Exit) GetCode() int32 {
@@ -9337,7 +9429,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_control_proto_msgTypes[151]
+	mi := &file_control_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9349,7 +9441,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[151]
+	mi := &file_control_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9362,7 +9454,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{151}
+	return file_control_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *Failure) GetCode() string {
@@ -9402,7 +9494,7 @@ type DisksRequest struct {
 
 func (x *DisksRequest) Reset() {
 	*x = DisksRequest{}
-	mi := &file_control_proto_msgTypes[152]
+	mi := &file_control_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9414,7 +9506,7 @@ func (x *DisksRequest) String() string {
 func (*DisksRequest) ProtoMessage() {}
 
 func (x *DisksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[152]
+	mi := &file_control_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9427,7 +9519,7 @@ func (x *DisksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisksRequest.ProtoReflect.Descriptor instead.
 func (*DisksRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{152}
+	return file_control_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *DisksRequest) GetCached() bool {
@@ -9447,7 +9539,7 @@ type FreeDisksRequest struct {
 
 func (x *FreeDisksRequest) Reset() {
 	*x = FreeDisksRequest{}
-	mi := &file_control_proto_msgTypes[153]
+	mi := &file_control_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9459,7 +9551,7 @@ func (x *FreeDisksRequest) String() string {
 func (*FreeDisksRequest) ProtoMessage() {}
 
 func (x *FreeDisksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_control_proto_msgTypes[153]
+	mi := &file_control_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9472,7 +9564,7 @@ func (x *FreeDisksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreeDisksRequest.ProtoReflect.Descriptor instead.
 func (*FreeDisksRequest) Descriptor() ([]byte, []int) {
-	return file_control_proto_rawDescGZIP(), []int{153}
+	return file_control_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *FreeDisksRequest) GetRemove() []string {
@@ -10110,17 +10202,26 @@ const file_control_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\tR\trequestId\"\x17\n" +
-	"\x15ListRegistriesRequest\"\x83\x01\n" +
+	"\x15ListRegistriesRequest\"\x97\x01\n" +
 	"\x12PutRegistryRequest\x12\x16\n" +
 	"\x06server\x18\x01 \x01(\tR\x06server\x12\x1a\n" +
 	"\busername\x18\x02 \x01(\tR\busername\x12\x1a\n" +
 	"\bpassword\x18\x03 \x01(\tR\bpassword\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x04 \x01(\tR\trequestId\"N\n" +
+	"request_id\x18\x04 \x01(\tR\trequestId\x12\x12\n" +
+	"\x04team\x18\x05 \x01(\tR\x04team\"\x89\x01\n" +
+	"\x14ShareRegistryRequest\x12\x16\n" +
+	"\x06server\x18\x01 \x01(\tR\x06server\x12\x12\n" +
+	"\x04team\x18\x02 \x01(\tR\x04team\x12\x14\n" +
+	"\x05teams\x18\x03 \x03(\tR\x05teams\x12\x10\n" +
+	"\x03all\x18\x04 \x01(\bR\x03all\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x05 \x01(\tR\trequestId\"b\n" +
 	"\x15RemoveRegistryRequest\x12\x16\n" +
 	"\x06server\x18\x01 \x01(\tR\x06server\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x02 \x01(\tR\trequestId\"\x13\n" +
+	"request_id\x18\x02 \x01(\tR\trequestId\x12\x12\n" +
+	"\x04team\x18\x03 \x01(\tR\x04team\"\x13\n" +
 	"\x11ListTokensRequest\"\xc2\x01\n" +
 	"\x12CreateTokenRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
@@ -10272,7 +10373,7 @@ const file_control_proto_rawDesc = "" +
 	"\x10FreeDisksRequest\x12\x16\n" +
 	"\x06remove\x18\x01 \x03(\tR\x06remove\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x02 \x01(\tR\trequestId2\xc9u\n" +
+	"request_id\x18\x02 \x01(\tR\trequestId2\x92v\n" +
 	"\aControl\x12;\n" +
 	"\aGetRack\x12\x1a.slipway.v1.GetRackRequest\x1a\x14.slipway.v1.Document\x12=\n" +
 	"\fListTroubles\x12\x16.slipway.v1.AppRequest\x1a\x15.slipway.v1.Documents\x12;\n" +
@@ -10471,7 +10572,8 @@ const file_control_proto_rawDesc = "" +
 	"ListImages\x12\x1d.slipway.v1.ListImagesRequest\x1a\x15.slipway.v1.Documents\x12B\n" +
 	"\tPushImage\x12\x1c.slipway.v1.PushImageRequest\x1a\x15.slipway.v1.Documents(\x01\x12J\n" +
 	"\x0eListRegistries\x12!.slipway.v1.ListRegistriesRequest\x1a\x15.slipway.v1.Documents\x12C\n" +
-	"\vPutRegistry\x12\x1e.slipway.v1.PutRegistryRequest\x1a\x14.slipway.v1.Document\x12F\n" +
+	"\vPutRegistry\x12\x1e.slipway.v1.PutRegistryRequest\x1a\x14.slipway.v1.Document\x12G\n" +
+	"\rShareRegistry\x12 .slipway.v1.ShareRegistryRequest\x1a\x14.slipway.v1.Document\x12F\n" +
 	"\x0eRemoveRegistry\x12!.slipway.v1.RemoveRegistryRequest\x1a\x11.slipway.v1.Empty\x12N\n" +
 	"\x10ListCertificates\x12#.slipway.v1.ListCertificatesRequest\x1a\x15.slipway.v1.Documents\x12I\n" +
 	"\x0ePutCertificate\x12!.slipway.v1.PutCertificateRequest\x1a\x14.slipway.v1.Document\x12F\n" +
@@ -10538,7 +10640,7 @@ func file_control_proto_rawDescGZIP() []byte {
 	return file_control_proto_rawDescData
 }
 
-var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 164)
+var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 165)
 var file_control_proto_goTypes = []any{
 	(*Empty)(nil),                             // 0: slipway.v1.Empty
 	(*Document)(nil),                          // 1: slipway.v1.Document
@@ -10659,76 +10761,77 @@ var file_control_proto_goTypes = []any{
 	(*PublishConsoleRequest)(nil),             // 116: slipway.v1.PublishConsoleRequest
 	(*ListRegistriesRequest)(nil),             // 117: slipway.v1.ListRegistriesRequest
 	(*PutRegistryRequest)(nil),                // 118: slipway.v1.PutRegistryRequest
-	(*RemoveRegistryRequest)(nil),             // 119: slipway.v1.RemoveRegistryRequest
-	(*ListTokensRequest)(nil),                 // 120: slipway.v1.ListTokensRequest
-	(*CreateTokenRequest)(nil),                // 121: slipway.v1.CreateTokenRequest
-	(*CreateTokenReply)(nil),                  // 122: slipway.v1.CreateTokenReply
-	(*TokenRequest)(nil),                      // 123: slipway.v1.TokenRequest
-	(*RotateJoinTokenRequest)(nil),            // 124: slipway.v1.RotateJoinTokenRequest
-	(*GetLoginsRequest)(nil),                  // 125: slipway.v1.GetLoginsRequest
-	(*PutLoginProviderRequest)(nil),           // 126: slipway.v1.PutLoginProviderRequest
-	(*RemoveLoginProviderRequest)(nil),        // 127: slipway.v1.RemoveLoginProviderRequest
-	(*PutLoginRuleRequest)(nil),               // 128: slipway.v1.PutLoginRuleRequest
-	(*LoginNameRequest)(nil),                  // 129: slipway.v1.LoginNameRequest
-	(*GetLoginProviderRequest)(nil),           // 130: slipway.v1.GetLoginProviderRequest
-	(*BeginLoginRequest)(nil),                 // 131: slipway.v1.BeginLoginRequest
-	(*BeginLoginReply)(nil),                   // 132: slipway.v1.BeginLoginReply
-	(*FinishLoginRequest)(nil),                // 133: slipway.v1.FinishLoginRequest
-	(*LoginReply)(nil),                        // 134: slipway.v1.LoginReply
-	(*BeginDeviceLoginRequest)(nil),           // 135: slipway.v1.BeginDeviceLoginRequest
-	(*DeviceLoginRequest)(nil),                // 136: slipway.v1.DeviceLoginRequest
-	(*LogInJobRequest)(nil),                   // 137: slipway.v1.LogInJobRequest
-	(*GetCallerRequest)(nil),                  // 138: slipway.v1.GetCallerRequest
-	(*OpenConsoleRequest)(nil),                // 139: slipway.v1.OpenConsoleRequest
-	(*SignInRequest)(nil),                     // 140: slipway.v1.SignInRequest
-	(*SignOutRequest)(nil),                    // 141: slipway.v1.SignOutRequest
-	(*PassReply)(nil),                         // 142: slipway.v1.PassReply
-	(*ListPoolsRequest)(nil),                  // 143: slipway.v1.ListPoolsRequest
-	(*PutPoolRequest)(nil),                    // 144: slipway.v1.PutPoolRequest
-	(*ListProcessesRequest)(nil),              // 145: slipway.v1.ListProcessesRequest
-	(*RunRequest)(nil),                        // 146: slipway.v1.RunRequest
-	(*Frame)(nil),                             // 147: slipway.v1.Frame
-	(*Open)(nil),                              // 148: slipway.v1.Open
-	(*Resize)(nil),                            // 149: slipway.v1.Resize
-	(*Exit)(nil),                              // 150: slipway.v1.Exit
-	(*Failure)(nil),                           // 151: slipway.v1.Failure
-	(*DisksRequest)(nil),                      // 152: slipway.v1.DisksRequest
-	(*FreeDisksRequest)(nil),                  // 153: slipway.v1.FreeDisksRequest
-	nil,                                       // 154: slipway.v1.ApplyRackRequest.SecretsEntry
-	nil,                                       // 155: slipway.v1.SetPreviewsRequest.SetEntry
-	nil,                                       // 156: slipway.v1.CloneAppRequest.EnvEntry
-	nil,                                       // 157: slipway.v1.EnvReply.EnvEntry
-	nil,                                       // 158: slipway.v1.SetEnvRequest.SetEntry
-	nil,                                       // 159: slipway.v1.WhatIfRequest.SetEntry
-	nil,                                       // 160: slipway.v1.NewScale.CountsEntry
-	nil,                                       // 161: slipway.v1.UpdateNodeRequest.LabelsEntry
-	nil,                                       // 162: slipway.v1.PutDNSProviderRequest.VariablesEntry
-	nil,                                       // 163: slipway.v1.RunRequest.EnvEntry
+	(*ShareRegistryRequest)(nil),              // 119: slipway.v1.ShareRegistryRequest
+	(*RemoveRegistryRequest)(nil),             // 120: slipway.v1.RemoveRegistryRequest
+	(*ListTokensRequest)(nil),                 // 121: slipway.v1.ListTokensRequest
+	(*CreateTokenRequest)(nil),                // 122: slipway.v1.CreateTokenRequest
+	(*CreateTokenReply)(nil),                  // 123: slipway.v1.CreateTokenReply
+	(*TokenRequest)(nil),                      // 124: slipway.v1.TokenRequest
+	(*RotateJoinTokenRequest)(nil),            // 125: slipway.v1.RotateJoinTokenRequest
+	(*GetLoginsRequest)(nil),                  // 126: slipway.v1.GetLoginsRequest
+	(*PutLoginProviderRequest)(nil),           // 127: slipway.v1.PutLoginProviderRequest
+	(*RemoveLoginProviderRequest)(nil),        // 128: slipway.v1.RemoveLoginProviderRequest
+	(*PutLoginRuleRequest)(nil),               // 129: slipway.v1.PutLoginRuleRequest
+	(*LoginNameRequest)(nil),                  // 130: slipway.v1.LoginNameRequest
+	(*GetLoginProviderRequest)(nil),           // 131: slipway.v1.GetLoginProviderRequest
+	(*BeginLoginRequest)(nil),                 // 132: slipway.v1.BeginLoginRequest
+	(*BeginLoginReply)(nil),                   // 133: slipway.v1.BeginLoginReply
+	(*FinishLoginRequest)(nil),                // 134: slipway.v1.FinishLoginRequest
+	(*LoginReply)(nil),                        // 135: slipway.v1.LoginReply
+	(*BeginDeviceLoginRequest)(nil),           // 136: slipway.v1.BeginDeviceLoginRequest
+	(*DeviceLoginRequest)(nil),                // 137: slipway.v1.DeviceLoginRequest
+	(*LogInJobRequest)(nil),                   // 138: slipway.v1.LogInJobRequest
+	(*GetCallerRequest)(nil),                  // 139: slipway.v1.GetCallerRequest
+	(*OpenConsoleRequest)(nil),                // 140: slipway.v1.OpenConsoleRequest
+	(*SignInRequest)(nil),                     // 141: slipway.v1.SignInRequest
+	(*SignOutRequest)(nil),                    // 142: slipway.v1.SignOutRequest
+	(*PassReply)(nil),                         // 143: slipway.v1.PassReply
+	(*ListPoolsRequest)(nil),                  // 144: slipway.v1.ListPoolsRequest
+	(*PutPoolRequest)(nil),                    // 145: slipway.v1.PutPoolRequest
+	(*ListProcessesRequest)(nil),              // 146: slipway.v1.ListProcessesRequest
+	(*RunRequest)(nil),                        // 147: slipway.v1.RunRequest
+	(*Frame)(nil),                             // 148: slipway.v1.Frame
+	(*Open)(nil),                              // 149: slipway.v1.Open
+	(*Resize)(nil),                            // 150: slipway.v1.Resize
+	(*Exit)(nil),                              // 151: slipway.v1.Exit
+	(*Failure)(nil),                           // 152: slipway.v1.Failure
+	(*DisksRequest)(nil),                      // 153: slipway.v1.DisksRequest
+	(*FreeDisksRequest)(nil),                  // 154: slipway.v1.FreeDisksRequest
+	nil,                                       // 155: slipway.v1.ApplyRackRequest.SecretsEntry
+	nil,                                       // 156: slipway.v1.SetPreviewsRequest.SetEntry
+	nil,                                       // 157: slipway.v1.CloneAppRequest.EnvEntry
+	nil,                                       // 158: slipway.v1.EnvReply.EnvEntry
+	nil,                                       // 159: slipway.v1.SetEnvRequest.SetEntry
+	nil,                                       // 160: slipway.v1.WhatIfRequest.SetEntry
+	nil,                                       // 161: slipway.v1.NewScale.CountsEntry
+	nil,                                       // 162: slipway.v1.UpdateNodeRequest.LabelsEntry
+	nil,                                       // 163: slipway.v1.PutDNSProviderRequest.VariablesEntry
+	nil,                                       // 164: slipway.v1.RunRequest.EnvEntry
 }
 var file_control_proto_depIdxs = []int32{
-	154, // 0: slipway.v1.ApplyRackRequest.secrets:type_name -> slipway.v1.ApplyRackRequest.SecretsEntry
-	155, // 1: slipway.v1.SetPreviewsRequest.set:type_name -> slipway.v1.SetPreviewsRequest.SetEntry
-	156, // 2: slipway.v1.CloneAppRequest.env:type_name -> slipway.v1.CloneAppRequest.EnvEntry
+	155, // 0: slipway.v1.ApplyRackRequest.secrets:type_name -> slipway.v1.ApplyRackRequest.SecretsEntry
+	156, // 1: slipway.v1.SetPreviewsRequest.set:type_name -> slipway.v1.SetPreviewsRequest.SetEntry
+	157, // 2: slipway.v1.CloneAppRequest.env:type_name -> slipway.v1.CloneAppRequest.EnvEntry
 	55,  // 3: slipway.v1.HasSourceReply.pieces:type_name -> slipway.v1.SourcePiece
-	157, // 4: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
-	158, // 5: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
+	158, // 4: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
+	159, // 5: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
 	79,  // 6: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
 	80,  // 7: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
-	159, // 8: slipway.v1.WhatIfRequest.set:type_name -> slipway.v1.WhatIfRequest.SetEntry
-	160, // 9: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
-	161, // 10: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
-	162, // 11: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
-	131, // 12: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
-	163, // 13: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
-	148, // 14: slipway.v1.Frame.open:type_name -> slipway.v1.Open
-	149, // 15: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
-	150, // 16: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
-	151, // 17: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
+	160, // 8: slipway.v1.WhatIfRequest.set:type_name -> slipway.v1.WhatIfRequest.SetEntry
+	161, // 9: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
+	162, // 10: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
+	163, // 11: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
+	132, // 12: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
+	164, // 13: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
+	149, // 14: slipway.v1.Frame.open:type_name -> slipway.v1.Open
+	150, // 15: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
+	151, // 16: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
+	152, // 17: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
 	3,   // 18: slipway.v1.Control.GetRack:input_type -> slipway.v1.GetRackRequest
 	8,   // 19: slipway.v1.Control.ListTroubles:input_type -> slipway.v1.AppRequest
 	6,   // 20: slipway.v1.Control.Events:input_type -> slipway.v1.EventsRequest
-	152, // 21: slipway.v1.Control.GetDisks:input_type -> slipway.v1.DisksRequest
-	153, // 22: slipway.v1.Control.FreeDisks:input_type -> slipway.v1.FreeDisksRequest
+	153, // 21: slipway.v1.Control.GetDisks:input_type -> slipway.v1.DisksRequest
+	154, // 22: slipway.v1.Control.FreeDisks:input_type -> slipway.v1.FreeDisksRequest
 	3,   // 23: slipway.v1.Control.ExportRack:input_type -> slipway.v1.GetRackRequest
 	4,   // 24: slipway.v1.Control.ApplyRack:input_type -> slipway.v1.ApplyRackRequest
 	7,   // 25: slipway.v1.Control.ListApps:input_type -> slipway.v1.ListAppsRequest
@@ -10866,11 +10969,11 @@ var file_control_proto_depIdxs = []int32{
 	0,   // 157: slipway.v1.Control.ListQueues:input_type -> slipway.v1.Empty
 	42,  // 158: slipway.v1.Control.PutQueue:input_type -> slipway.v1.QueueRequest
 	42,  // 159: slipway.v1.Control.RemoveQueue:input_type -> slipway.v1.QueueRequest
-	145, // 160: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
+	146, // 160: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
 	23,  // 161: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
 	23,  // 162: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
-	146, // 163: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
-	147, // 164: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
+	147, // 163: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
+	148, // 164: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
 	23,  // 165: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
 	39,  // 166: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
 	77,  // 167: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
@@ -10883,8 +10986,8 @@ var file_control_proto_depIdxs = []int32{
 	84,  // 174: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
 	85,  // 175: slipway.v1.Control.SpreadCopies:input_type -> slipway.v1.SpreadCopiesRequest
 	83,  // 176: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
-	143, // 177: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
-	144, // 178: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
+	144, // 177: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
+	145, // 178: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
 	86,  // 179: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
 	90,  // 180: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
 	88,  // 181: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
@@ -10902,282 +11005,284 @@ var file_control_proto_depIdxs = []int32{
 	96,  // 193: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
 	117, // 194: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
 	118, // 195: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
-	119, // 196: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
-	97,  // 197: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
-	98,  // 198: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
-	99,  // 199: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
-	99,  // 200: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
-	100, // 201: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
-	101, // 202: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
-	102, // 203: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
-	103, // 204: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
-	104, // 205: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
-	105, // 206: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
-	106, // 207: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
-	107, // 208: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
-	108, // 209: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
-	109, // 210: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
-	110, // 211: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
-	111, // 212: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
-	112, // 213: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
-	112, // 214: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
-	8,   // 215: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
-	113, // 216: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
-	114, // 217: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
-	114, // 218: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
-	115, // 219: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
-	116, // 220: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
-	120, // 221: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
-	121, // 222: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
-	123, // 223: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
-	124, // 224: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
-	125, // 225: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
-	126, // 226: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
-	127, // 227: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
-	128, // 228: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
-	129, // 229: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
-	129, // 230: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
-	129, // 231: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
-	130, // 232: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
-	131, // 233: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
-	133, // 234: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
-	135, // 235: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
-	136, // 236: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
-	136, // 237: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
-	137, // 238: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
-	138, // 239: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
-	121, // 240: slipway.v1.Control.Invite:input_type -> slipway.v1.CreateTokenRequest
-	139, // 241: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
-	140, // 242: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
-	141, // 243: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
-	1,   // 244: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
-	2,   // 245: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
-	1,   // 246: slipway.v1.Control.Events:output_type -> slipway.v1.Document
-	1,   // 247: slipway.v1.Control.GetDisks:output_type -> slipway.v1.Document
-	1,   // 248: slipway.v1.Control.FreeDisks:output_type -> slipway.v1.Document
-	1,   // 249: slipway.v1.Control.ExportRack:output_type -> slipway.v1.Document
-	1,   // 250: slipway.v1.Control.ApplyRack:output_type -> slipway.v1.Document
-	2,   // 251: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
-	1,   // 252: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
-	1,   // 253: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
-	0,   // 254: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
-	0,   // 255: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
-	0,   // 256: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
-	2,   // 257: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
-	1,   // 258: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
-	0,   // 259: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
-	0,   // 260: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
-	1,   // 261: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
-	0,   // 262: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
-	1,   // 263: slipway.v1.Control.StopApp:output_type -> slipway.v1.Document
-	1,   // 264: slipway.v1.Control.StartApp:output_type -> slipway.v1.Document
-	1,   // 265: slipway.v1.Control.RenameApp:output_type -> slipway.v1.Document
-	1,   // 266: slipway.v1.Control.GetManifest:output_type -> slipway.v1.Document
-	1,   // 267: slipway.v1.Control.ChangeManifest:output_type -> slipway.v1.Document
-	1,   // 268: slipway.v1.Control.ListTemplates:output_type -> slipway.v1.Document
-	1,   // 269: slipway.v1.Control.GetTemplate:output_type -> slipway.v1.Document
-	1,   // 270: slipway.v1.Control.ListCatalogues:output_type -> slipway.v1.Document
-	0,   // 271: slipway.v1.Control.PutCatalogue:output_type -> slipway.v1.Empty
-	2,   // 272: slipway.v1.Control.ListSharedVariables:output_type -> slipway.v1.Documents
-	0,   // 273: slipway.v1.Control.PutSharedVariable:output_type -> slipway.v1.Empty
-	0,   // 274: slipway.v1.Control.RemoveSharedVariable:output_type -> slipway.v1.Empty
-	0,   // 275: slipway.v1.Control.SetRackDomain:output_type -> slipway.v1.Empty
-	1,   // 276: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
-	1,   // 277: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
-	1,   // 278: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
-	1,   // 279: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
-	2,   // 280: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
-	2,   // 281: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
-	1,   // 282: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
-	1,   // 283: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
-	1,   // 284: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
-	1,   // 285: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
-	0,   // 286: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
-	1,   // 287: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
-	2,   // 288: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
-	1,   // 289: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
-	0,   // 290: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
-	1,   // 291: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
-	1,   // 292: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
-	1,   // 293: slipway.v1.Control.PruneVolume:output_type -> slipway.v1.Document
-	1,   // 294: slipway.v1.Control.BeginRestore:output_type -> slipway.v1.Document
-	1,   // 295: slipway.v1.Control.BeginClone:output_type -> slipway.v1.Document
-	2,   // 296: slipway.v1.Control.ListOperations:output_type -> slipway.v1.Documents
-	1,   // 297: slipway.v1.Control.GetOperation:output_type -> slipway.v1.Document
-	1,   // 298: slipway.v1.Control.CancelOperation:output_type -> slipway.v1.Document
-	2,   // 299: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
-	1,   // 300: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
-	2,   // 301: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
-	2,   // 302: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
-	1,   // 303: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
-	2,   // 304: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
-	0,   // 305: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
-	2,   // 306: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
-	2,   // 307: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
-	1,   // 308: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
-	54,  // 309: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
-	57,  // 310: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
-	1,   // 311: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
-	2,   // 312: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
-	1,   // 313: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
-	66,  // 314: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
-	1,   // 315: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
-	147, // 316: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
-	2,   // 317: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
-	1,   // 318: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
-	1,   // 319: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
-	70,  // 320: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
-	1,   // 321: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
-	1,   // 322: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
-	1,   // 323: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
-	1,   // 324: slipway.v1.Control.PromoteResources:output_type -> slipway.v1.Document
-	1,   // 325: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
-	2,   // 326: slipway.v1.Control.ListPipelines:output_type -> slipway.v1.Documents
-	0,   // 327: slipway.v1.Control.SetPipeline:output_type -> slipway.v1.Empty
-	0,   // 328: slipway.v1.Control.FreezeApp:output_type -> slipway.v1.Empty
-	1,   // 329: slipway.v1.Control.PromoteFrom:output_type -> slipway.v1.Document
-	1,   // 330: slipway.v1.Control.Propose:output_type -> slipway.v1.Document
-	2,   // 331: slipway.v1.Control.ListProposals:output_type -> slipway.v1.Documents
-	1,   // 332: slipway.v1.Control.GetProposal:output_type -> slipway.v1.Document
-	1,   // 333: slipway.v1.Control.ApproveProposal:output_type -> slipway.v1.Document
-	1,   // 334: slipway.v1.Control.RejectProposal:output_type -> slipway.v1.Document
-	1,   // 335: slipway.v1.Control.Deploy:output_type -> slipway.v1.Document
-	1,   // 336: slipway.v1.Control.WaitForDeploy:output_type -> slipway.v1.Document
-	2,   // 337: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
-	1,   // 338: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
-	1,   // 339: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
-	2,   // 340: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
-	1,   // 341: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
-	0,   // 342: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
-	2,   // 343: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
-	0,   // 344: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
-	1,   // 345: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
-	2,   // 346: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
-	1,   // 347: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
-	1,   // 348: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
-	0,   // 349: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
-	66,  // 350: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
-	1,   // 351: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
-	1,   // 352: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
-	1,   // 353: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
-	1,   // 354: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
-	1,   // 355: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
-	1,   // 356: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
-	0,   // 357: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
-	0,   // 358: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
-	1,   // 359: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
-	1,   // 360: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
-	1,   // 361: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
-	0,   // 362: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
-	2,   // 363: slipway.v1.Control.ListGitHosts:output_type -> slipway.v1.Documents
-	2,   // 364: slipway.v1.Control.ListRepositories:output_type -> slipway.v1.Documents
-	1,   // 365: slipway.v1.Control.PutGitHost:output_type -> slipway.v1.Document
-	0,   // 366: slipway.v1.Control.RemoveGitHost:output_type -> slipway.v1.Empty
-	2,   // 367: slipway.v1.Control.ListGit:output_type -> slipway.v1.Documents
-	1,   // 368: slipway.v1.Control.ConnectGit:output_type -> slipway.v1.Document
-	0,   // 369: slipway.v1.Control.DisconnectGit:output_type -> slipway.v1.Empty
-	1,   // 370: slipway.v1.Control.DeployGit:output_type -> slipway.v1.Document
-	0,   // 371: slipway.v1.Control.SetPreviews:output_type -> slipway.v1.Empty
-	0,   // 372: slipway.v1.Control.ApprovePreview:output_type -> slipway.v1.Empty
-	0,   // 373: slipway.v1.Control.PauseGit:output_type -> slipway.v1.Empty
-	18,  // 374: slipway.v1.Control.VisitPreview:output_type -> slipway.v1.VisitPreviewReply
-	2,   // 375: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
-	1,   // 376: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
-	2,   // 377: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
-	1,   // 378: slipway.v1.Control.RunJob:output_type -> slipway.v1.Document
-	2,   // 379: slipway.v1.Control.ListJobs:output_type -> slipway.v1.Documents
-	1,   // 380: slipway.v1.Control.GetJob:output_type -> slipway.v1.Document
-	1,   // 381: slipway.v1.Control.CancelJob:output_type -> slipway.v1.Document
-	1,   // 382: slipway.v1.Control.RetryJob:output_type -> slipway.v1.Document
-	2,   // 383: slipway.v1.Control.ListQueues:output_type -> slipway.v1.Documents
-	0,   // 384: slipway.v1.Control.PutQueue:output_type -> slipway.v1.Empty
-	0,   // 385: slipway.v1.Control.RemoveQueue:output_type -> slipway.v1.Empty
-	2,   // 386: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
-	1,   // 387: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
-	0,   // 388: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
-	1,   // 389: slipway.v1.Control.Run:output_type -> slipway.v1.Document
-	147, // 390: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
-	1,   // 391: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
-	1,   // 392: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
-	1,   // 393: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
-	1,   // 394: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
-	2,   // 395: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
-	2,   // 396: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
-	2,   // 397: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
-	1,   // 398: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
-	1,   // 399: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
-	1,   // 400: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
-	1,   // 401: slipway.v1.Control.SpreadCopies:output_type -> slipway.v1.Document
-	0,   // 402: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
-	2,   // 403: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
-	1,   // 404: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
-	2,   // 405: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
-	0,   // 406: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
-	1,   // 407: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
-	1,   // 408: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
-	1,   // 409: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
-	1,   // 410: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
-	2,   // 411: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
-	2,   // 412: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
-	94,  // 413: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
-	1,   // 414: slipway.v1.Control.GetKeptRelease:output_type -> slipway.v1.Document
-	57,  // 415: slipway.v1.Control.UploadReleaseFile:output_type -> slipway.v1.UploadSourceReply
-	0,   // 416: slipway.v1.Control.KeepRelease:output_type -> slipway.v1.Empty
-	94,  // 417: slipway.v1.Control.ReadReleaseFile:output_type -> slipway.v1.BackupChunk
-	2,   // 418: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
-	2,   // 419: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
-	2,   // 420: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
-	1,   // 421: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
-	0,   // 422: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
-	2,   // 423: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
-	1,   // 424: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
-	0,   // 425: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
-	0,   // 426: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
-	0,   // 427: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
-	1,   // 428: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
-	1,   // 429: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
-	0,   // 430: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
-	2,   // 431: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
-	1,   // 432: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
-	0,   // 433: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
-	1,   // 434: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
-	0,   // 435: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
-	0,   // 436: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
-	2,   // 437: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
-	1,   // 438: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
-	0,   // 439: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
-	2,   // 440: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
-	1,   // 441: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
-	1,   // 442: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
-	0,   // 443: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
-	0,   // 444: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
-	1,   // 445: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
-	0,   // 446: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
-	2,   // 447: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
-	122, // 448: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
-	0,   // 449: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
-	122, // 450: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
-	1,   // 451: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
-	1,   // 452: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
-	0,   // 453: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
-	1,   // 454: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
-	0,   // 455: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
-	0,   // 456: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
-	0,   // 457: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
-	1,   // 458: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
-	132, // 459: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
-	134, // 460: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
-	1,   // 461: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
-	1,   // 462: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
-	0,   // 463: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
-	134, // 464: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
-	1,   // 465: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
-	142, // 466: slipway.v1.Control.Invite:output_type -> slipway.v1.PassReply
-	142, // 467: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
-	142, // 468: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
-	0,   // 469: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
-	244, // [244:470] is the sub-list for method output_type
-	18,  // [18:244] is the sub-list for method input_type
+	119, // 196: slipway.v1.Control.ShareRegistry:input_type -> slipway.v1.ShareRegistryRequest
+	120, // 197: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
+	97,  // 198: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
+	98,  // 199: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
+	99,  // 200: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
+	99,  // 201: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
+	100, // 202: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
+	101, // 203: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
+	102, // 204: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
+	103, // 205: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
+	104, // 206: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
+	105, // 207: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
+	106, // 208: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
+	107, // 209: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
+	108, // 210: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
+	109, // 211: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
+	110, // 212: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
+	111, // 213: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
+	112, // 214: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
+	112, // 215: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
+	8,   // 216: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
+	113, // 217: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
+	114, // 218: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
+	114, // 219: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
+	115, // 220: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
+	116, // 221: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
+	121, // 222: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
+	122, // 223: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
+	124, // 224: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
+	125, // 225: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
+	126, // 226: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
+	127, // 227: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
+	128, // 228: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
+	129, // 229: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
+	130, // 230: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
+	130, // 231: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
+	130, // 232: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
+	131, // 233: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
+	132, // 234: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
+	134, // 235: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
+	136, // 236: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
+	137, // 237: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	137, // 238: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	138, // 239: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
+	139, // 240: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
+	122, // 241: slipway.v1.Control.Invite:input_type -> slipway.v1.CreateTokenRequest
+	140, // 242: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
+	141, // 243: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
+	142, // 244: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
+	1,   // 245: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
+	2,   // 246: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
+	1,   // 247: slipway.v1.Control.Events:output_type -> slipway.v1.Document
+	1,   // 248: slipway.v1.Control.GetDisks:output_type -> slipway.v1.Document
+	1,   // 249: slipway.v1.Control.FreeDisks:output_type -> slipway.v1.Document
+	1,   // 250: slipway.v1.Control.ExportRack:output_type -> slipway.v1.Document
+	1,   // 251: slipway.v1.Control.ApplyRack:output_type -> slipway.v1.Document
+	2,   // 252: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
+	1,   // 253: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
+	1,   // 254: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
+	0,   // 255: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
+	0,   // 256: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
+	0,   // 257: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
+	2,   // 258: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
+	1,   // 259: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
+	0,   // 260: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
+	0,   // 261: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
+	1,   // 262: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
+	0,   // 263: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
+	1,   // 264: slipway.v1.Control.StopApp:output_type -> slipway.v1.Document
+	1,   // 265: slipway.v1.Control.StartApp:output_type -> slipway.v1.Document
+	1,   // 266: slipway.v1.Control.RenameApp:output_type -> slipway.v1.Document
+	1,   // 267: slipway.v1.Control.GetManifest:output_type -> slipway.v1.Document
+	1,   // 268: slipway.v1.Control.ChangeManifest:output_type -> slipway.v1.Document
+	1,   // 269: slipway.v1.Control.ListTemplates:output_type -> slipway.v1.Document
+	1,   // 270: slipway.v1.Control.GetTemplate:output_type -> slipway.v1.Document
+	1,   // 271: slipway.v1.Control.ListCatalogues:output_type -> slipway.v1.Document
+	0,   // 272: slipway.v1.Control.PutCatalogue:output_type -> slipway.v1.Empty
+	2,   // 273: slipway.v1.Control.ListSharedVariables:output_type -> slipway.v1.Documents
+	0,   // 274: slipway.v1.Control.PutSharedVariable:output_type -> slipway.v1.Empty
+	0,   // 275: slipway.v1.Control.RemoveSharedVariable:output_type -> slipway.v1.Empty
+	0,   // 276: slipway.v1.Control.SetRackDomain:output_type -> slipway.v1.Empty
+	1,   // 277: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
+	1,   // 278: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
+	1,   // 279: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
+	1,   // 280: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
+	2,   // 281: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
+	2,   // 282: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
+	1,   // 283: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
+	1,   // 284: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
+	1,   // 285: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
+	1,   // 286: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
+	0,   // 287: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
+	1,   // 288: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
+	2,   // 289: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
+	1,   // 290: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
+	0,   // 291: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
+	1,   // 292: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
+	1,   // 293: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
+	1,   // 294: slipway.v1.Control.PruneVolume:output_type -> slipway.v1.Document
+	1,   // 295: slipway.v1.Control.BeginRestore:output_type -> slipway.v1.Document
+	1,   // 296: slipway.v1.Control.BeginClone:output_type -> slipway.v1.Document
+	2,   // 297: slipway.v1.Control.ListOperations:output_type -> slipway.v1.Documents
+	1,   // 298: slipway.v1.Control.GetOperation:output_type -> slipway.v1.Document
+	1,   // 299: slipway.v1.Control.CancelOperation:output_type -> slipway.v1.Document
+	2,   // 300: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
+	1,   // 301: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
+	2,   // 302: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
+	2,   // 303: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
+	1,   // 304: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
+	2,   // 305: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
+	0,   // 306: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
+	2,   // 307: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
+	2,   // 308: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
+	1,   // 309: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
+	54,  // 310: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
+	57,  // 311: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
+	1,   // 312: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
+	2,   // 313: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
+	1,   // 314: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
+	66,  // 315: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
+	1,   // 316: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
+	148, // 317: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
+	2,   // 318: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
+	1,   // 319: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
+	1,   // 320: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
+	70,  // 321: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
+	1,   // 322: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
+	1,   // 323: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
+	1,   // 324: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
+	1,   // 325: slipway.v1.Control.PromoteResources:output_type -> slipway.v1.Document
+	1,   // 326: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
+	2,   // 327: slipway.v1.Control.ListPipelines:output_type -> slipway.v1.Documents
+	0,   // 328: slipway.v1.Control.SetPipeline:output_type -> slipway.v1.Empty
+	0,   // 329: slipway.v1.Control.FreezeApp:output_type -> slipway.v1.Empty
+	1,   // 330: slipway.v1.Control.PromoteFrom:output_type -> slipway.v1.Document
+	1,   // 331: slipway.v1.Control.Propose:output_type -> slipway.v1.Document
+	2,   // 332: slipway.v1.Control.ListProposals:output_type -> slipway.v1.Documents
+	1,   // 333: slipway.v1.Control.GetProposal:output_type -> slipway.v1.Document
+	1,   // 334: slipway.v1.Control.ApproveProposal:output_type -> slipway.v1.Document
+	1,   // 335: slipway.v1.Control.RejectProposal:output_type -> slipway.v1.Document
+	1,   // 336: slipway.v1.Control.Deploy:output_type -> slipway.v1.Document
+	1,   // 337: slipway.v1.Control.WaitForDeploy:output_type -> slipway.v1.Document
+	2,   // 338: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
+	1,   // 339: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
+	1,   // 340: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
+	2,   // 341: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
+	1,   // 342: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
+	0,   // 343: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
+	2,   // 344: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
+	0,   // 345: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
+	1,   // 346: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
+	2,   // 347: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
+	1,   // 348: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
+	1,   // 349: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
+	0,   // 350: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
+	66,  // 351: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
+	1,   // 352: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
+	1,   // 353: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
+	1,   // 354: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
+	1,   // 355: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
+	1,   // 356: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
+	1,   // 357: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
+	0,   // 358: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
+	0,   // 359: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
+	1,   // 360: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
+	1,   // 361: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
+	1,   // 362: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
+	0,   // 363: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
+	2,   // 364: slipway.v1.Control.ListGitHosts:output_type -> slipway.v1.Documents
+	2,   // 365: slipway.v1.Control.ListRepositories:output_type -> slipway.v1.Documents
+	1,   // 366: slipway.v1.Control.PutGitHost:output_type -> slipway.v1.Document
+	0,   // 367: slipway.v1.Control.RemoveGitHost:output_type -> slipway.v1.Empty
+	2,   // 368: slipway.v1.Control.ListGit:output_type -> slipway.v1.Documents
+	1,   // 369: slipway.v1.Control.ConnectGit:output_type -> slipway.v1.Document
+	0,   // 370: slipway.v1.Control.DisconnectGit:output_type -> slipway.v1.Empty
+	1,   // 371: slipway.v1.Control.DeployGit:output_type -> slipway.v1.Document
+	0,   // 372: slipway.v1.Control.SetPreviews:output_type -> slipway.v1.Empty
+	0,   // 373: slipway.v1.Control.ApprovePreview:output_type -> slipway.v1.Empty
+	0,   // 374: slipway.v1.Control.PauseGit:output_type -> slipway.v1.Empty
+	18,  // 375: slipway.v1.Control.VisitPreview:output_type -> slipway.v1.VisitPreviewReply
+	2,   // 376: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
+	1,   // 377: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
+	2,   // 378: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
+	1,   // 379: slipway.v1.Control.RunJob:output_type -> slipway.v1.Document
+	2,   // 380: slipway.v1.Control.ListJobs:output_type -> slipway.v1.Documents
+	1,   // 381: slipway.v1.Control.GetJob:output_type -> slipway.v1.Document
+	1,   // 382: slipway.v1.Control.CancelJob:output_type -> slipway.v1.Document
+	1,   // 383: slipway.v1.Control.RetryJob:output_type -> slipway.v1.Document
+	2,   // 384: slipway.v1.Control.ListQueues:output_type -> slipway.v1.Documents
+	0,   // 385: slipway.v1.Control.PutQueue:output_type -> slipway.v1.Empty
+	0,   // 386: slipway.v1.Control.RemoveQueue:output_type -> slipway.v1.Empty
+	2,   // 387: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
+	1,   // 388: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
+	0,   // 389: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
+	1,   // 390: slipway.v1.Control.Run:output_type -> slipway.v1.Document
+	148, // 391: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
+	1,   // 392: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
+	1,   // 393: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
+	1,   // 394: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
+	1,   // 395: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
+	2,   // 396: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
+	2,   // 397: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
+	2,   // 398: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
+	1,   // 399: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
+	1,   // 400: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
+	1,   // 401: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
+	1,   // 402: slipway.v1.Control.SpreadCopies:output_type -> slipway.v1.Document
+	0,   // 403: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
+	2,   // 404: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
+	1,   // 405: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
+	2,   // 406: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
+	0,   // 407: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
+	1,   // 408: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
+	1,   // 409: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
+	1,   // 410: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
+	1,   // 411: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
+	2,   // 412: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
+	2,   // 413: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
+	94,  // 414: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
+	1,   // 415: slipway.v1.Control.GetKeptRelease:output_type -> slipway.v1.Document
+	57,  // 416: slipway.v1.Control.UploadReleaseFile:output_type -> slipway.v1.UploadSourceReply
+	0,   // 417: slipway.v1.Control.KeepRelease:output_type -> slipway.v1.Empty
+	94,  // 418: slipway.v1.Control.ReadReleaseFile:output_type -> slipway.v1.BackupChunk
+	2,   // 419: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
+	2,   // 420: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
+	2,   // 421: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
+	1,   // 422: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
+	1,   // 423: slipway.v1.Control.ShareRegistry:output_type -> slipway.v1.Document
+	0,   // 424: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
+	2,   // 425: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
+	1,   // 426: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
+	0,   // 427: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
+	0,   // 428: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
+	0,   // 429: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
+	1,   // 430: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
+	1,   // 431: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
+	0,   // 432: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
+	2,   // 433: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
+	1,   // 434: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
+	0,   // 435: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
+	1,   // 436: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
+	0,   // 437: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
+	0,   // 438: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
+	2,   // 439: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
+	1,   // 440: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
+	0,   // 441: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
+	2,   // 442: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
+	1,   // 443: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
+	1,   // 444: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
+	0,   // 445: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
+	0,   // 446: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
+	1,   // 447: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
+	0,   // 448: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
+	2,   // 449: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
+	123, // 450: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
+	0,   // 451: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
+	123, // 452: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
+	1,   // 453: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
+	1,   // 454: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
+	0,   // 455: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
+	1,   // 456: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
+	0,   // 457: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
+	0,   // 458: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
+	0,   // 459: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
+	1,   // 460: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
+	133, // 461: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
+	135, // 462: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
+	1,   // 463: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
+	1,   // 464: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
+	0,   // 465: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
+	135, // 466: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
+	1,   // 467: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
+	143, // 468: slipway.v1.Control.Invite:output_type -> slipway.v1.PassReply
+	143, // 469: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
+	143, // 470: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
+	0,   // 471: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
+	245, // [245:472] is the sub-list for method output_type
+	18,  // [18:245] is the sub-list for method input_type
 	18,  // [18:18] is the sub-list for extension type_name
 	18,  // [18:18] is the sub-list for extension extendee
 	0,   // [0:18] is the sub-list for field type_name
@@ -11199,7 +11304,7 @@ func file_control_proto_init() {
 		(*WhatIfRequest_Deploy)(nil),
 	}
 	file_control_proto_msgTypes[84].OneofWrappers = []any{}
-	file_control_proto_msgTypes[147].OneofWrappers = []any{
+	file_control_proto_msgTypes[148].OneofWrappers = []any{
 		(*Frame_Open)(nil),
 		(*Frame_Stdin)(nil),
 		(*Frame_StdinClose)(nil),
@@ -11219,7 +11324,7 @@ func file_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_control_proto_rawDesc), len(file_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   164,
+			NumMessages:   165,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

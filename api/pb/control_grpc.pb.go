@@ -204,6 +204,7 @@ const (
 	Control_PushImage_FullMethodName                  = "/slipway.v1.Control/PushImage"
 	Control_ListRegistries_FullMethodName             = "/slipway.v1.Control/ListRegistries"
 	Control_PutRegistry_FullMethodName                = "/slipway.v1.Control/PutRegistry"
+	Control_ShareRegistry_FullMethodName              = "/slipway.v1.Control/ShareRegistry"
 	Control_RemoveRegistry_FullMethodName             = "/slipway.v1.Control/RemoveRegistry"
 	Control_ListCertificates_FullMethodName           = "/slipway.v1.Control/ListCertificates"
 	Control_PutCertificate_FullMethodName             = "/slipway.v1.Control/PutCertificate"
@@ -482,6 +483,7 @@ type ControlClient interface {
 	// Registries outside the rack that builds pull from. A password is never shown.
 	ListRegistries(ctx context.Context, in *ListRegistriesRequest, opts ...grpc.CallOption) (*Documents, error)
 	PutRegistry(ctx context.Context, in *PutRegistryRequest, opts ...grpc.CallOption) (*Document, error)
+	ShareRegistry(ctx context.Context, in *ShareRegistryRequest, opts ...grpc.CallOption) (*Document, error)
 	RemoveRegistry(ctx context.Context, in *RemoveRegistryRequest, opts ...grpc.CallOption) (*Empty, error)
 	// Certificates for the domains of apps. Keys are never shown.
 	ListCertificates(ctx context.Context, in *ListCertificatesRequest, opts ...grpc.CallOption) (*Documents, error)
@@ -2426,6 +2428,16 @@ func (c *controlClient) PutRegistry(ctx context.Context, in *PutRegistryRequest,
 	return out, nil
 }
 
+func (c *controlClient) ShareRegistry(ctx context.Context, in *ShareRegistryRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_ShareRegistry_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *controlClient) RemoveRegistry(ctx context.Context, in *RemoveRegistryRequest, opts ...grpc.CallOption) (*Empty, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Empty)
@@ -3134,6 +3146,7 @@ type ControlServer interface {
 	// Registries outside the rack that builds pull from. A password is never shown.
 	ListRegistries(context.Context, *ListRegistriesRequest) (*Documents, error)
 	PutRegistry(context.Context, *PutRegistryRequest) (*Document, error)
+	ShareRegistry(context.Context, *ShareRegistryRequest) (*Document, error)
 	RemoveRegistry(context.Context, *RemoveRegistryRequest) (*Empty, error)
 	// Certificates for the domains of apps. Keys are never shown.
 	ListCertificates(context.Context, *ListCertificatesRequest) (*Documents, error)
@@ -3750,6 +3763,9 @@ func (UnimplementedControlServer) ListRegistries(context.Context, *ListRegistrie
 }
 func (UnimplementedControlServer) PutRegistry(context.Context, *PutRegistryRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method PutRegistry not implemented")
+}
+func (UnimplementedControlServer) ShareRegistry(context.Context, *ShareRegistryRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method ShareRegistry not implemented")
 }
 func (UnimplementedControlServer) RemoveRegistry(context.Context, *RemoveRegistryRequest) (*Empty, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveRegistry not implemented")
@@ -7005,6 +7021,24 @@ func _Control_PutRegistry_Handler(srv interface{}, ctx context.Context, dec func
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Control_ShareRegistry_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ShareRegistryRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).ShareRegistry(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_ShareRegistry_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).ShareRegistry(ctx, req.(*ShareRegistryRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Control_RemoveRegistry_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(RemoveRegistryRequest)
 	if err := dec(in); err != nil {
@@ -8535,6 +8569,10 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "PutRegistry",
 			Handler:    _Control_PutRegistry_Handler,
+		},
+		{
+			MethodName: "ShareRegistry",
+			Handler:    _Control_ShareRegistry_Handler,
 		},
 		{
 			MethodName: "RemoveRegistry",

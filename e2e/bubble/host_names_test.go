@@ -351,7 +351,7 @@ var hostExcuses = map[string]string{
 	"it changes the rack's machines or settings, but not its domain": `
 		FreeDisks PutTeam RemoveTeam PutCatalogue PutBackupStore RemoveBackupStore SetRecoveryKey PutAWS RemoveAWS
 		PutGitHost RemoveGitHost PutQueue RemoveQueue RemoveNode SpreadCopies RemoveServer SetEncryption
-		RotateAuthority PutRegistry RemoveRegistry PutAddress RemoveAddress PutDrain RemoveDrain`,
+		RotateAuthority PutRegistry ShareRegistry RemoveRegistry PutAddress RemoveAddress PutDrain RemoveDrain`,
 }
 
 // givesNoHostName returns why a call cannot give an app a host name, or "" if it can.

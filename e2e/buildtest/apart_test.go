@@ -1,6 +1,7 @@
 package buildtest
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -70,5 +71,36 @@ func TestAppsHaveCachesOfTheirOwn(t *testing.T) {
 	j, _ := job(source{"Dockerfile": "FROM busybox\nRUN --mount=type=cache,target=/c true\nRUN exit 7\n"})
 	if _, err := b.Build(t.Context(), j); err == nil || !strings.Contains(err.Error(), "RUN exit 7") || !strings.Contains(err.Error(), "line 3") {
 		t.Errorf("a failed step after a cache mount: %v", err)
+	}
+}
+
+// TestTeamsHaveStepsOfTheirOwn builds a step that generates a key. The key shows whose result a build has got.
+func TestTeamsHaveStepsOfTheirOwn(t *testing.T) {
+	need.Rack(t)
+	t.Parallel()
+	b := newBuilder(t, newRack(t))
+	const steps = "FROM busybox\nRUN test ! -e /run/secrets && head -c 12 /dev/urandom | md5sum > /key\n"
+	printed, runs := regexp.MustCompile(`key=([0-9a-f]{32})`), 0
+	key := func(app api.AppName, team api.TeamName) string {
+		t.Helper()
+		runs++
+		j, out := job(source{"Dockerfile": steps + "RUN echo key=$(cat /key) " + strings.Repeat("x", runs) + "\n"})
+		j.App, j.Build.Team = app, &api.BuildTeam{Name: team}
+		_, err := b.Build(t.Context(), j)
+		found := printed.FindStringSubmatch(out.String())
+		if err != nil || found == nil {
+			t.Fatalf("%s: %v\n%s", app, err, out)
+		}
+		return found[1]
+	}
+	red, blue, none := key("a", "red"), key("b", "blue"), key("c", "")
+	if red == blue || red == none || blue == none {
+		t.Errorf("teams share a step: %s, %s, %s", red, blue, none)
+	}
+	if key("a", "red") != red || key("d", "red") != red || key("e", "") != none {
+		t.Error("a step was not cached within its team")
+	}
+	if moved := key("a", "blue"); moved != blue {
+		t.Errorf("after its move, the app has the key %s; its old team has %s, and its new one %s", moved, red, blue)
 	}
 }

@@ -241,7 +241,7 @@ func job(s source, services ...api.ServiceSpec) (build.Job, *output) {
 	out := &output{}
 	return build.Job{
 		App:   "hello",
-		Build: api.BuildAssignment{ID: "BTESTTESTTE", Source: "sha256:x", Services: services},
+		Build: api.BuildAssignment{ID: "BTESTTESTTE", Source: "sha256:x", Services: services, Team: &api.BuildTeam{}},
 		Fetch: func(context.Context, string) (io.ReadCloser, error) {
 			return io.NopCloser(bytes.NewReader(s.archive())), nil
 		},

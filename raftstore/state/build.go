@@ -2,6 +2,7 @@ package state
 
 import (
 	"iter"
+	"slices"
 
 	"slipway/api"
 	"slipway/raftstore/state/table"
@@ -70,6 +71,21 @@ func (c *change) notePulls(p *api.Process, pulls []api.Pull) {
 	if b, err := c.openBuild(p.Build); err == nil && b.Process == p.ID {
 		b.Pulls = pulls
 		c.saveBuild(b)
+	}
+}
+
+// markFormerPulls keeps the later builds of an app that has left its team from reusing the private images that it has
+// pulled there.
+func (c *change) markFormerPulls(app api.AppName) {
+	for _, stored := range slices.Collect(c.Builds(app)) {
+		b := *stored
+		b.Pulls = slices.Clone(b.Pulls)
+		for i := range b.Pulls {
+			b.Pulls[i].OfFormerTeam = !b.Pulls[i].Public
+		}
+		if !slices.Equal(b.Pulls, stored.Pulls) {
+			c.saveBuild(b)
+		}
 	}
 }
 

@@ -145,6 +145,7 @@ func byUsers() []Command {
 		SwitchAuthority{Fingerprint: "f2"},
 		RemoveAuthority{Fingerprint: "f1"},
 		PutRegistry{Registry: Registry{Server: "r.test", Username: "ann", Sealed: []byte("s")}},
+		ShareRegistry{Server: "r.test", Sharing: api.RegistrySharing{All: true}},
 		RemoveRegistry{Server: "r.test"},
 		PutBackup{Backup: api.Backup{ID: "K1", App: "blog", Resource: "db", Status: api.BackupRunning}},
 		PutBackup{Backup: api.Backup{ID: "K1", App: "blog", Resource: "db", Status: api.BackupProved}},

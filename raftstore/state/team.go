@@ -176,6 +176,7 @@ func (cmd RemoveTeam) apply(c *change) *api.Error {
 		}
 	}
 	c.removeTeamFromRules(cmd.Team)
+	c.removeTeamFromRegistries(cmd.Team)
 	c.forgetTeam(cmd.Team)
 	for _, t := range slices.Collect(c.Tokens()) {
 		c.leaveTeam(t, cmd.Team)
@@ -259,6 +260,9 @@ func (cmd MoveApp) apply(c *change) *api.Error {
 	}
 	drop(c, &c.appsOf, before)
 	c.saveApp(a)
+	if !c.older().loginsServeAllTeams() {
+		c.markFormerPulls(a.Name)
+	}
 	c.event("app.moved", a.Name, string(a.Name), message)
 	for _, d := range slices.Collect(c.Deployments(a.Name)) {
 		c.noteActive(&a, d.Previous)

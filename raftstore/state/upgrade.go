@@ -26,6 +26,9 @@ func (c *change) upgradeFrom(from older) {
 	if ends(older.encryptionIsOptional) {
 		c.recallUnencrypted()
 	}
+	if ends(older.loginsServeAllTeams) {
+		c.shareRegistriesWithPresentTeams()
+	}
 	if ends(older.clocksOrderRecords) {
 		for a := range c.Apps() {
 			c.numberDeployments(a)

@@ -298,6 +298,7 @@ var (
 var (
 	ListRegistries = many[pb.ListRegistriesRequest, api.Registry]("ListRegistries", admin, reads)
 	PutRegistry    = one[pb.PutRegistryRequest, api.Registry]("PutRegistry", admin, setting)
+	ShareRegistry  = one[pb.ShareRegistryRequest, api.Registry]("ShareRegistry", admin, setting)
 	RemoveRegistry = done[pb.RemoveRegistryRequest]("RemoveRegistry", admin, setting)
 )
 

@@ -203,6 +203,7 @@ func (s *Server) Handlers() []calls.Handler {
 
 		calls.ListRegistries.Handle(s.ListRegistries),
 		calls.PutRegistry.Handle(s.PutRegistry),
+		calls.ShareRegistry.Handle(s.ShareRegistry),
 		calls.RemoveRegistry.Handle(s.RemoveRegistry),
 
 		calls.ListCertificates.Handle(s.ListCertificates),

@@ -40,7 +40,7 @@ func (s *Server) PutRegistry(ctx context.Context, r *pb.PutRegistryRequest) (*ap
 	} else if err := checkLogin(server, login.Username, login.Password); err != nil {
 		return nil, err
 	}
-	record := state.Registry{Server: server, Username: r.GetUsername()}
+	record := state.Registry{Server: server, Username: r.GetUsername(), Team: api.TeamName(r.GetTeam())}
 	if err := s.secrets.SealRegistry(&record, login.Password); err != nil {
 		return nil, err
 	}
@@ -48,7 +48,7 @@ func (s *Server) PutRegistry(ctx context.Context, r *pb.PutRegistryRequest) (*ap
 	if err != nil {
 		return nil, err
 	}
-	if stored, ok := s.cfg.Store.View().Registry(server); ok {
+	if stored, ok := s.cfg.Store.View().Registry(server, record.Team); ok {
 		record = *stored
 	}
 	return document(registryInfo(&record), nil)
@@ -67,16 +67,38 @@ func checkLogin(server, username, password string) error {
 	return nil
 }
 
+// ShareRegistry sets which other teams may use the login of a registry.
+func (s *Server) ShareRegistry(ctx context.Context, r *pb.ShareRegistryRequest) (*api.Registry, error) {
+	server, err := api.RegistryServer(r.GetServer())
+	if err != nil {
+		return nil, err
+	}
+	cmd := state.ShareRegistry{Server: server, Team: api.TeamName(r.GetTeam())}
+	cmd.Sharing.All = r.GetAll()
+	for _, team := range r.GetTeams() {
+		cmd.Sharing.Teams = append(cmd.Sharing.Teams, api.TeamName(team))
+	}
+	if _, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "registry", cmd); err != nil {
+		return nil, err
+	}
+	stored, ok := s.cfg.Store.View().Registry(server, cmd.Team)
+	if !ok {
+		return nil, api.NotFound("registry", server, nil)
+	}
+	return new(registryInfo(stored)), nil
+}
+
 // RemoveRegistry removes the login of a registry.
 func (s *Server) RemoveRegistry(ctx context.Context, r *pb.RemoveRegistryRequest) error {
 	server, err := api.RegistryServer(r.GetServer())
 	if err != nil {
 		return err
 	}
-	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "registry", state.RemoveRegistry{Server: server})
+	cmd := state.RemoveRegistry{Server: server, Team: api.TeamName(r.GetTeam())}
+	_, err = s.propose(ctx, s.request(ctx, r.GetRequestId()), "registry", cmd)
 	return err
 }
 
 func registryInfo(r *state.Registry) api.Registry {
-	return api.Registry{Server: r.Server, Username: r.Username, Changed: r.Changed}
+	return api.Registry{Server: r.Server, Username: r.Username, Changed: r.Changed, Team: r.Team, Sharing: r.Sharing}
 }

@@ -1,6 +1,8 @@
 package convox
 
 import (
+	"slices"
+
 	"slipway/api"
 	"slipway/server/convox/shapes"
 )
@@ -12,6 +14,8 @@ func registryRoutes() []route {
 			summary: "List the registries that the rack has a login for, without the passwords", right: rightAdmin,
 			calls: []string{"ListRegistries"}, answer: []shapes.Registry{}, serve: func(c *call) error {
 				list, err := c.rack.Registries(c)
+				// Convox knows no teams, so these routes manage the logins of the apps without one.
+				list = slices.DeleteFunc(list, func(r api.Registry) bool { return r.Team != "" })
 				return c.json(shapes.ConvertAll(list, shapes.RegistryOf), err)
 			},
 		},

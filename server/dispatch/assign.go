@@ -299,12 +299,19 @@ func buildAssignment(v *state.View, p *api.Process, a api.Assignment, open secre
 	maps.Copy(args, secrets.Args)
 	a.Build = &api.BuildAssignment{ID: build.ID, Source: build.Source, Services: withCommit(build, args), Args: args,
 		Options: options, Platforms: api.Platforms(v.Nodes()), AppCreated: created, Fork: fork,
-		Pulls: releases.PullOptions(v, build)}
+		Team: buildTeam(v, p.App), Pulls: releases.PullOptions(v, build)}
 	if r := secrets.Recipe; r != nil && len(r.Bases) > 0 { // a rebuild
 		a.Build.Pulls.KeptBases, a.Build.Pulls.Known = r.Bases, slices.Concat(r.Bases, a.Build.Pulls.Known)
 	}
 	a.Build.Registries, err = assignedLogins(v, p, open)
 	return a, err
+}
+
+func buildTeam(v *state.View, app api.AppName) *api.BuildTeam {
+	if t := v.TeamOf(app); t != nil {
+		return &api.BuildTeam{Name: t.Name, Created: t.Created}
+	}
+	return &api.BuildTeam{}
 }
 
 // withCommit returns the services of a build with the argument BUILD_GIT_SHA, unless the user sets it. It is not added

@@ -15,12 +15,17 @@ func getsLogins(v *state.View, p *api.Process) bool {
 	return p.Kind == api.KindBuild && ok && (app.Preview == nil || !app.Preview.Fork)
 }
 
+// usableLogins returns the logins of the team whose app a process builds.
+func usableLogins(v *state.View, p *api.Process) []*state.Registry {
+	if !getsLogins(v, p) {
+		return nil
+	}
+	return v.RegistriesFor(buildTeam(v, p.App).Name)
+}
+
 // assignedLogins returns the logins in the assignment of a build. AWS keys stay on the servers.
 func assignedLogins(v *state.View, p *api.Process, open secrets) (logins []api.RegistryLogin, err error) {
-	if !getsLogins(v, p) {
-		return nil, nil
-	}
-	for r := range v.Registries() {
+	for _, r := range usableLogins(v, p) {
 		login, err := open.Registry(r)
 		if err != nil {
 			return nil, err
@@ -59,10 +64,11 @@ func (s *Server) storedKey(ctx context.Context, id api.ProcessID, server string)
 	if b, ok := v.Build(p.Build); !ok || b.Status.Ended() {
 		return login, api.Errorf(api.CodeDenied, "build %s has ended", p.Build)
 	}
-	r, ok := v.Registry(server)
-	if !ok || !(api.RegistryLogin{Server: r.Server, Username: r.Username}).IsAWSKey() {
-		return login, api.Errorf(api.CodeConflict, "the rack no longer has an AWS key for registry %.200q; run the "+
-			"build again", server)
+	for _, r := range usableLogins(v, p) {
+		if r.Server == server && (api.RegistryLogin{Server: r.Server, Username: r.Username}).IsAWSKey() {
+			return s.cfg.Secrets.Registry(r)
+		}
 	}
-	return s.cfg.Secrets.Registry(r)
+	return login, api.Errorf(api.CodeConflict, "app %s no longer has an AWS key for registry %.200q; run the build again",
+		p.App, server)
 }

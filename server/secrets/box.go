@@ -129,14 +129,14 @@ func (s *Box) SealStore(b *state.BackupStore, key string) error {
 
 // Registry opens the login of a registry.
 func (s *Box) Registry(r *state.Registry) (api.RegistryLogin, error) {
-	password, err := open[string](s.keyring, r.Sealed, "registry/"+r.Server)
+	password, err := open[string](s.keyring, r.Sealed, "registry/"+r.Key())
 	return api.RegistryLogin{Server: r.Server, Username: r.Username, Password: password}, err
 }
 
 // SealRegistry sets the sealed part of the login of a registry.
 func (s *Box) SealRegistry(r *state.Registry, password string) error {
 	var err error
-	r.Sealed, err = seal(s.keyring, password, "registry/"+r.Server)
+	r.Sealed, err = seal(s.keyring, password, "registry/"+r.Key())
 	return err
 }
 
