@@ -225,7 +225,7 @@ func (m ManifestFile) SetVariables(ctx context.Context, s Terminal, rack *client
 }
 
 // omitted returns the paths that are not sent: directories that became volumes, and the files that variables come
-// from. A build still gets those of the latter that are in its context, as it does from Compose.
+// from. ScreenSecrets decides about those of the latter that are in the context of a build.
 func (m ManifestFile) omitted(stanzas []*api.BuildSpec) (paths []string) {
 	if m.Compose == nil {
 		return nil

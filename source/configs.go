@@ -6,7 +6,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
 	"syscall"
 
 	"github.com/moby/patternmatcher"
@@ -42,13 +41,12 @@ func (s *source) keepConfigs(paths []string) error {
 	if err != nil {
 		return err
 	}
-	s.configs = map[string]bool{}
 	for _, link := range found.Links {
 		s.keep[link] = true
 	}
 	for _, items := range found.Items {
 		for _, item := range items {
-			s.keep[item.From], s.configs[item.From] = true, true
+			s.keep[item.From] = true
 		}
 	}
 	return nil
@@ -60,14 +58,6 @@ func (s *source) ignoreOthers() error {
 	all, err := patternmatcher.New([]string{"**"})
 	s.ignores = []*patternmatcher.PatternMatcher{all}
 	return err
-}
-
-// onlyConfig reports whether a file is sent only because it is a config, so that no image gets it.
-func (s *source) onlyConfig(rel string) bool {
-	return s.configs[rel] && !slices.ContainsFunc(s.ignores, func(m *patternmatcher.PatternMatcher) bool {
-		ignored, _ := m.MatchesOrParentMatches(rel) // its patterns were checked
-		return !ignored
-	})
 }
 
 // onDisk is the configs.Source of a directory, without what is never sent.

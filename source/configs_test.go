@@ -21,8 +21,8 @@ func TestConfigsAreSent(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if headers, p := sentOf(t, src); strings.Join(filesOf(headers), " ") != want || len(p.secrets) > 0 {
-			t.Errorf("%s: sent %q, warned of %q", service, filesOf(headers), p.secrets)
+		if headers, _ := sentOf(t, src); strings.Join(filesOf(headers), " ") != want {
+			t.Errorf("%s: sent %q", service, filesOf(headers))
 		}
 	}
 	for file, want := range map[string]string{"deploy/out": "leads out of the source", "shared/a/b": "the source has no"} {

@@ -15,6 +15,7 @@ import (
 	"slipway/manifest"
 	"slipway/source/detect"
 	"slipway/source/edit"
+	"slipway/source/gitfiles"
 )
 
 // Proposal says how a manifest was derived from a source.
@@ -57,7 +58,7 @@ func (r Request) lookOptions(ctx context.Context, s Terminal, held api.Held) det
 	switch {
 	case !r.local():
 	case held.Settled && held.Derived != "":
-		o.Tracked = trackedEnvFiles(ctx, s, r.Dir)
+		o.Git = checkoutStatus(ctx, s, r.Dir)
 	default:
 		o = GitFacts(ctx, s, r.Dir)
 	}
@@ -90,10 +91,10 @@ func suppliedVariables(m *manifest.Manifest) (names []string) {
 
 func isSQL(r manifest.Resource) bool { return engines.Of(r.Type).Detection.SQL }
 
-// GitFacts returns what git knows about a directory: the files such as .env that it tracks, and the day of the last
-// change if that is over a year ago. Outside a repository it knows nothing.
+// GitFacts returns what git knows about a directory: which files it tracks or ignores, and the day of the last
+// change if that is over a year ago.
 func GitFacts(ctx context.Context, s Terminal, dir string) detect.Options {
-	o := detect.Options{Tracked: trackedEnvFiles(ctx, s, dir)}
+	o := detect.Options{Git: checkoutStatus(ctx, s, dir)}
 	ctx, cancel := context.WithTimeout(ctx, gitTimeout)
 	defer cancel()
 	out, _ := askGit(ctx, s, dir, "log", "-1", "--no-show-signature", "--format=%cs", "--", ".", ":!*.md") // "" is no day
@@ -103,11 +104,13 @@ func GitFacts(ctx context.Context, s Terminal, dir string) detect.Options {
 	return o
 }
 
-func trackedEnvFiles(ctx context.Context, s Terminal, dir string) []string {
-	ctx, cancel := context.WithTimeout(ctx, gitTimeout)
-	defer cancel()
-	out, _ := askGit(ctx, s, dir, "ls-files", "-z", "--", "*.env", "*.env.*") // it fails outside a repository
-	return strings.Split(out, "\x00")
+// checkoutStatus returns what git thinks of the files of a working directory.
+func checkoutStatus(ctx context.Context, s Terminal, dir string) gitfiles.Lookup {
+	return gitfiles.InCheckout(dir, func(dir string, args ...string) (string, error) {
+		ctx, cancel := context.WithTimeout(ctx, gitTimeout)
+		defer cancel()
+		return askGit(ctx, s, dir, args...)
+	})
 }
 
 // look examines the app in the root of a directory.

@@ -38,10 +38,10 @@ type index struct {
 
 // indexed is a batch in the index. Its file ends with a checksum.
 type indexed struct {
-	Frames                []byte
-	Files                 int
-	Size                  int64
-	Secrets, Setuid, CRLF []string
+	Frames       []byte
+	Files        int
+	Size         int64
+	Setuid, CRLF []string
 }
 
 // openIndex returns the index of a directory and a manifest; nil if the user has no place for it. Another build of this

@@ -37,8 +37,6 @@ type source struct {
 	ignores []*patternmatcher.PatternMatcher
 	// keep are paths that are sent even if they are ignored, because the build needs them.
 	keep map[string]bool
-	// configs are those of them that the manifest mounts.
-	configs map[string]bool
 	// omit are paths that are left out whatever the ignore lists say, with all below them that is not kept.
 	omit []string
 	// held are the files that the rack holds and the directory lacks, by name. They are sent as if it had them.
@@ -61,10 +59,8 @@ type packed struct {
 	size   int64 // sum of the file sizes
 	// compressed is the size of the archive.
 	compressed int64
-	// secrets are files that look secret, and are probably not meant to be in an image.
-	secrets []string
-	setuid  []string // files that lose their set-user-ID or set-group-ID bit
-	crlf    []string // scripts that Linux cannot run because of their line endings
+	setuid     []string // files that lose their set-user-ID or set-group-ID bit
+	crlf       []string // scripts that Linux cannot run because of their line endings
 	// archive is the whole archive, or nil if it is larger than spoolMax.
 	archive []byte
 }

@@ -9,7 +9,6 @@ import (
 	"io"
 	"io/fs"
 	"runtime"
-	"slices"
 
 	"github.com/klauspost/compress/zstd"
 	"golang.org/x/sync/errgroup"
@@ -74,7 +73,6 @@ func (s *source) pack(ctx context.Context, w io.Writer) (p packed, err error) {
 	if s.index != nil {
 		s.index.prune()
 	}
-	p.secrets = slices.DeleteFunc(p.secrets, func(rel string) bool { return s.includesByName(rel) || s.onlyConfig(rel) })
 	return p, nil
 }
 
@@ -127,8 +125,7 @@ func (b *batch) pack(ctx context.Context, z *zstd.Encoder, m *modes) (err error)
 	}
 	if key != "" {
 		if known, ok := b.index.get(key); ok {
-			b.packed = packed{files: known.Files, size: known.Size, secrets: known.Secrets, setuid: known.Setuid,
-				crlf: known.CRLF}
+			b.packed = packed{files: known.Files, size: known.Size, setuid: known.Setuid, crlf: known.CRLF}
 			return send(ctx, b.frames, known.Frames)
 		}
 	}
@@ -139,7 +136,7 @@ func (b *batch) pack(ctx context.Context, z *zstd.Encoder, m *modes) (err error)
 		return send(ctx, b.frames, frame)
 	})
 	if p := b.packed; err == nil && !kept.over {
-		b.index.put(key, indexed{kept.data, p.files, p.size, p.secrets, p.setuid, p.crlf})
+		b.index.put(key, indexed{kept.data, p.files, p.size, p.setuid, p.crlf})
 	}
 	return err
 }
@@ -177,9 +174,6 @@ func (b *batch) add(t *tar.Writer, out *frameWriter, e entry, info fs.FileInfo, 
 	}
 	b.packed.files++
 	b.packed.size += h.Size
-	if looksSecret(e.file, e.rel) {
-		b.packed.secrets = append(b.packed.secrets, e.rel)
-	}
 	if info.Mode()&(fs.ModeSetuid|fs.ModeSetgid) != 0 {
 		b.packed.setuid = append(b.packed.setuid, e.rel)
 	}
@@ -202,7 +196,6 @@ func (b *batch) writeTo(w io.Writer, sum *packed) error {
 	}
 	sum.files += b.packed.files
 	sum.size += b.packed.size
-	sum.secrets = append(sum.secrets, b.packed.secrets...)
 	sum.setuid = append(sum.setuid, b.packed.setuid...)
 	sum.crlf = append(sum.crlf, b.packed.crlf...)
 	return nil

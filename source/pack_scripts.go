@@ -5,6 +5,8 @@ import (
 	"os"
 	"path"
 	"strings"
+
+	"slipway/source/secretfiles"
 )
 
 // firstLineMax is how much of a script's first line Linux reads, in bytes.
@@ -33,7 +35,7 @@ func CRLFInterpreter(file string) string {
 func isBrokenScript(file, rel string) bool {
 	switch path.Ext(rel) {
 	case "", ".sh", ".bash":
-		return !isThirdParty(rel) && CRLFInterpreter(file) != ""
+		return !secretfiles.IsThirdParty(rel) && CRLFInterpreter(file) != ""
 	}
 	return false
 }

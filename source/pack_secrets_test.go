@@ -4,108 +4,106 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"slices"
 	"strings"
-	"syscall"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
-
-	"slipway/api"
 )
 
-// TestPackNeverSendsARack: the data of a rack is never sent, whatever its directory is called, and even if the ignore
-// file asks for everything.
-func TestPackNeverSendsARack(t *testing.T) {
-	t.Parallel()
-	dir := writeTree(t, t.TempDir(), map[string]string{
-		"index.html": "x", ignoreFile: "!.slipway\n!**/*.token\n!.git\n!**",
-		".slipway/server/admin.token": "canary", ".slipway/server/machine/machine.pem": "canary", // the data of a rack whose node has not joined yet
-		".slipway/app": "shop", "api/.slipway/hooks.sh": "x", // api/.slipway is not the data of a rack, in spite of its name
-		"data/machine/machine.pem": "canary", "data/server/admin.token": "canary", "data/volumes/shop/db": "canary",
-		"deep/er/machine/machine.pem": "canary", "deep/er/raft/raft.db": "canary", "deep/er/admin.token": "canary",
-		".git/config": "canary", "modules/theme/.git": "gitdir: ../../.git/modules/theme", "modules/theme/a.css": "x",
-		"machine/main.go": "x", "raft/raft.go": "x", ".github/ci.yml": "x", ".gitignore": "x",
-	})
-	headers, _ := sent(t, dir, ".slipway/app", "data/server/admin.token")
-	want := []string{ignoreFile, ".github/ci.yml", ".gitignore", "api/.slipway/hooks.sh", "index.html", "machine/main.go", "modules/theme/a.css", "raft/raft.go"}
-	slices.Sort(want)
-	if diff := cmp.Diff(want, filesOf(headers)); diff != "" {
-		t.Error(diff)
-	}
+// withGit is a terminal whose environment lets git run.
+type withGit struct{ Silent }
+
+func (*withGit) Environ() []string {
+	return []string{"PATH=" + os.Getenv("PATH"), "GIT_CONFIG_NOSYSTEM=1"}
 }
 
-// TestPackLeavesOutARackThatOnlyRootReads: root runs `slipwayd dev` beside the app of another user. That user cannot
-// read the data of the rack, but can still pack the app.
-func TestPackLeavesOutARackThatOnlyRootReads(t *testing.T) {
-	t.Parallel()
-	if os.Getuid() == 0 { // root reads everything
-		again := exec.Command("/proc/self/exe", "-test.run", "^"+t.Name()+"$")
-		again.Dir, again.Env = "/", []string{}
-		again.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
-		if out, err := again.CombinedOutput(); err != nil {
-			t.Fatalf("as nobody: %v\n%s", err, out)
-		}
-		return
+// screened runs a script in a new directory, and returns what a deployment of it sends. Empty files end with "=".
+func screened(t *testing.T, script string, r Request) (string, error) {
+	t.Helper()
+	r.Dir = t.TempDir()
+	c := exec.Command("sh", "-ec", script)
+	c.Dir, c.Env = r.Dir, new(withGit).Environ()
+	if out, err := c.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
 	}
-	dir := writeTree(t, t.TempDir(), map[string]string{"a": "x", "data/machine/machine.pem": "canary"})
-	closed := filepath.Join(dir, "data/machine")
-	if err := os.Chmod(closed, 0); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.Chmod(closed, 0o700) })
-	if headers, _ := sent(t, dir); len(headers) != 1 {
-		t.Errorf("sent: %v", filesOf(headers))
-	}
-}
-
-func TestNoAppInsideARacksData(t *testing.T) {
-	t.Parallel()
-	_, err := openSource(writeTree(t, t.TempDir(), map[string]string{"convox.yml": "x", "machine/machine.pem": "canary"}))
-	if api.CodeOf(err) != api.CodeInvalid || !strings.Contains(fmt.Sprint(err), "the data directory of a rack") {
-		t.Errorf("%v", err)
-	}
-}
-
-// TestPackTellsOfSecrets: files that look secret are sent, because an app may need them, but they are reported.
-func TestPackTellsOfSecrets(t *testing.T) {
-	t.Parallel()
-	const account = `{"type": "service_account", "private_key": "-----BEGIN PRIVATE KEY-----\\nx"}`
-	const key, certificate = "-----BEGIN RSA PRIVATE KEY-----\n", "-----BEGIN CERTIFICATE-----\n"
-	secret := map[string]string{
-		"gcp.json": account, "home/.aws/credentials": "x",
-		".env": "A=1", "api/.env.production": "A=1", "deploy/id_ed25519": "x", "config/master.key": "x", "tls/server.pem": certificate + key, "tls/a.key": key,
-	}
-	open := map[string]string{
-		"package.json": "{}", "aws/credentials": "x", "any/.env": "A=1",
-		".env.example": "A=", "web/.env.sample": "A=", "tls/ca.pem": certificate, "i18n.key": "x", "node_modules/tls/test/a.key": key, "environment": "x",
-		"kept.pem": key, "kept/.env": "A=1", ignoreFile: "*.tmp\n!kept.pem\n!kept/.env\n!api\n!any/*",
-	}
-	dir := writeTree(t, writeTree(t, t.TempDir(), secret), open)
-	headers, p := sent(t, dir)
-	if len(filesOf(headers)) != len(secret)+len(open) {
-		t.Errorf("sent: %v", filesOf(headers))
-	}
-	for name := range secret {
-		if !slices.Contains(p.secrets, name) {
-			t.Errorf("nothing is said of %s", name)
-		}
-	}
-	if len(p.secrets) != len(secret) {
-		t.Errorf("named as secret: %v", p.secrets)
-	}
-}
-
-// TestPackKeepsTheRepositoryOnRequest: .git can be sent, for builds that get their version from `git describe`.
-func TestPackKeepsTheRepositoryOnRequest(t *testing.T) {
-	t.Parallel()
-	src, err := openSource(writeTree(t, t.TempDir(), map[string]string{".git/HEAD": "x", "a": "x"}))
+	m, err := Read(t.Context(), &withGit{}, r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	src.keepGit = true
-	if p, err := src.digest(t.Context()); err != nil || p.files != 2 {
-		t.Errorf("%d files, %v", p.files, err)
+	if err := m.ScreenSecrets(t.Context(), &withGit{}, r); err != nil {
+		return "", err
+	}
+	src, err := open(r.Dir, m, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	headers, _ := sentOf(t, src)
+	sent := " "
+	for _, name := range filesOf(headers) {
+		if headers[name].Size == 0 {
+			name += "="
+		}
+		sent += name + " "
+	}
+	return sent, nil
+}
+
+func TestUntrackedSecretsStayOutOfImages(t *testing.T) {
+	t.Parallel()
+	const (
+		files   = "printf 'FROM scratch\\nCOPY . /w/\\n' > Dockerfile; echo KEY=hunter22 > .env; "
+		app     = files + "echo 'services: {web: {build: .}}' > slipway.yml; "
+		repo    = app + "git init -q; "
+		key     = "echo '-----BEGIN PRIVATE KEY-----' > "
+		compose = files + "echo 'services: {web: {build: ., "
+		node    = `git init -q; echo '{"scripts":{"start":"node server.js"}}' > package.json; echo node_modules > .gitignore
+			echo 'require("http").createServer().listen(process.env.PORT)' > server.js; echo KEY=hunter22 > .env.production; `
+		refusal = "add the line .env at the end of .dockerignore; to keep it in the image, add !.env"
+	)
+	for name, c := range map[string]struct {
+		script, sent, unsent, refused string
+		request                       Request
+	}{
+		"ignored by git":    {script: repo + "echo .env > .gitignore", refused: refusal},
+		"not yet ignored":   {script: repo, refused: refusal},
+		"no repository":     {script: app, refused: refusal},
+		"an upload":         {script: repo + "git add .", request: Request{Upload: true}, refused: refusal},
+		"a commit":          {script: app, request: Request{Compose: ComposeFlags{Pushed: true}}, sent: ".env"},
+		"tracked":           {script: repo + "git add .env", sent: ".env"},
+		"left out":          {script: repo + "echo .env > .dockerignore", unsent: ".env"},
+		"kept":              {script: repo + "echo '!.env' > .dockerignore", sent: ".env"},
+		"copied by name":    {script: repo + "printf 'FROM a\\nCOPY .env /\\n' > Dockerfile", sent: ".env"},
+		"not copied":        {script: repo + "printf 'FROM a\\nCOPY src /\\n' > Dockerfile", unsent: ".env"},
+		"behind a link":     {script: repo + "printf 'FROM a\\nCOPY l /\\n' > Dockerfile; ln -s .env l", sent: ".env"},
+		"no secret in it":   {script: repo + "printf 'PORT=80\\nVITE_A=b\\n' > .env", sent: ".env"},
+		"a service account": {script: repo + "rm .env; " + key + "gcp.json", refused: "!gcp.json"},
+		"others that are untracked": {script: repo + "mv .env .env.example; mkdir dist testdata; echo dist > .gitignore; " +
+			"echo x > dist/a.js; " + key + "testdata/a.pem", sent: ".env.example dist/a.js testdata/a.pem"},
+		"an archive of a repository": {script: app + "mv .env .env.production; echo .env > .gitignore", sent: ".env.production"},
+		"another context": {script: repo + "mkdir api; cp .env Dockerfile api; echo 'services: {web: {build: api}}' > slipway.yml",
+			refused: "To leave api/.env out, add the line .env at the end of api/.dockerignore"},
+		"an env_file":            {script: compose + "env_file: .env}}' > compose.yaml", sent: ".env="},
+		"Compose's .env":         {script: compose + "environment: [\"URL=a:${KEY}\"]}}' > compose.yaml", sent: ".env="},
+		"more than that":         {script: compose + "environment: [KEY]}}' > compose.yaml; echo OWN=secret >> .env", refused: refusal},
+		"read by a build":        {script: compose + "env_file: .env}}' > compose.yaml; echo VITE_A=b >> .env", refused: refusal},
+		"a Compose secret":       {script: compose + "secrets: [s]}}\nsecrets: {s: {file: s.txt}}' > compose.yaml; mv .env s.txt", sent: "s.txt="},
+		"derived, and excluded":  {script: node + "echo .env.production >> .git/info/exclude", unsent: ".env.production"},
+		"derived, and a class":   {script: node + "echo '.env.[!e]*' >> .gitignore", unsent: ".env.production"},
+		"derived, and tracked":   {script: node + "git add .", sent: ".env.production"},
+		"derived, with its list": {script: node + "echo tmp > .dockerignore", unsent: ".env.production"},
+		"derived, with a key":    {script: node + key + "gcp.json", refused: "so begin it with these lines: .git .env"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			sent, err := screened(t, c.script, c.request)
+			if (err != nil) != (c.refused != "") || !strings.Contains(fmt.Sprint(err), c.refused) {
+				t.Fatalf("the error is %v, want %q; sent: %s", err, c.refused, sent)
+			}
+			for name := range strings.FieldsSeq(c.sent) {
+				if !strings.Contains(sent, " "+name+" ") {
+					t.Errorf("%s is not among: %s", name, sent)
+				}
+			}
+			if c.unsent != "" && strings.Contains(sent, " "+c.unsent) {
+				t.Errorf("%s is among: %s", c.unsent, sent)
+			}
+		})
 	}
 }

@@ -21,6 +21,8 @@ type Request struct {
 	Earlier func() (Release, error) `json:"-"`
 	// Changes are the user's new changes to a manifest that the rack holds.
 	Changes []api.ManifestChange
+	// BuildArgs are the arguments of the build, as NAME=VALUE.
+	BuildArgs []string
 	// Upload means that Dir is a copy on a server, and Alone that it has only one file.
 	Upload, Alone bool
 	// Development means that the app runs for a developer, who may want a Compose file for development.

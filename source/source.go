@@ -32,6 +32,8 @@ type ManifestFile struct {
 	Proposal *Proposal
 	// Warnings say what the user may not expect about how the source was read.
 	Warnings []string
+	// Withheld is set by ScreenSecrets.
+	Withheld Withheld
 
 	newest   string    // the release whose variables Compose knows
 	checkout *checkout // nil if the values of Compose files are not remembered
@@ -148,6 +150,7 @@ func open(dir string, m ManifestFile, args []string) (*source, error) {
 		return nil, err
 	}
 	src.omit = append(m.omitted(stanzas), m.unreadComposeFiles(dir, stanzas)...)
+	src.withhold(m.Withheld)
 	src.keepGit = api.KeepsGit(args...) ||
 		slices.ContainsFunc(stanzas, func(b *api.BuildSpec) bool { return api.KeepsGit(b.Args...) })
 	return src, nil
@@ -211,7 +214,6 @@ func Warn(ctx context.Context, s Terminal, dir string, m ManifestFile) error {
 
 // warn points out packed files that probably should not be sent as they are.
 func (s *source) warn(t Terminal, p packed) {
-	tellSecrets(t, p.secrets)
 	tellBrokenScripts(t, p.crlf)
 	if s.modes != nil && s.modes.unknown != nil {
 		t.Say("warning: git does not say which files are executable or links (%s); only scripts and programs are "+

@@ -128,19 +128,22 @@ func around(text, word string) string {
 	return ""
 }
 
-func TestDeployNamesSecretsOfTheSource(t *testing.T) {
+func TestDeployRefusesSecretsOfTheSource(t *testing.T) {
 	c := newCLI(t)
 	dir := c.app("hello", "web")
 	for i := range 7 {
-		c.write(fmt.Sprintf("hello/%d/.env", i), "A=1")
+		c.write(fmt.Sprintf("hello/%d/.env", i), "KEY=hunter22")
 	}
+	c.write("hello/Dockerfile", "FROM scratch\nCOPY . /w/\n")
 	c.must("apps", "create", "hello")
 	if err := os.Chmod(filepath.Join(dir, "Dockerfile"), 0o644|os.ModeSetuid); err != nil {
 		t.Fatal(err)
 	}
-	want := "warning: the source contains files that look secret: 0/.env, 1/.env, 2/.env, 3/.env, 4/.env and 2 other files\n" +
-		"To leave a file out, add it to .dockerignore; to keep it without this warning, add !0/.env there.\n" +
-		"warning: set-user-ID bits are not sent: Dockerfile; set them in the Dockerfile: RUN chmod u+s FILE\n"
+	if r := c.run("build", dir); r.code == 0 || !strings.Contains(r.err, "0/.env, 1/.env, 2/.env, 3/.env, 4/.env and 2 other") {
+		t.Errorf("the build ended with %d, and said:\n%s", r.code, r.err)
+	}
+	c.write("hello/.dockerignore", "**/.env\n!0/.env\n")
+	want := "warning: set-user-ID bits are not sent: Dockerfile; set them in the Dockerfile: RUN chmod u+s FILE\n"
 	if out := c.must("build", dir); !strings.Contains(out, want) {
 		t.Errorf("said:\n%s\nwant\n%s", out, want)
 	}

@@ -132,7 +132,7 @@ func createBuild(c *call) error {
 	if err != nil {
 		return err
 	}
-	text, err := c.manifest(digest, name)
+	text, err := c.manifestForBuild(digest, name)
 	if err != nil {
 		return err
 	}
@@ -141,6 +141,19 @@ func createBuild(c *call) error {
 		Options: api.BuildOptions{Args: args, NoCache: c.flag("no-cache", false), Development: c.flag("development", false)},
 	})
 	return c.json(shapes.BuildOf(c.app(), b), err)
+}
+
+// manifestForBuild returns the manifest to start a build with. It is "" for a source with a file of secrets that git
+// ignores. The rack then reads the source as it reads one from the console, and keeps that file out of the images.
+func (c *call) manifestForBuild(digest, name string) (string, error) {
+	text, err := c.manifest(digest, name)
+	if err != nil {
+		return "", err
+	}
+	if found, err := c.hasIgnoredSecrets(digest); err != nil || found {
+		return "", err
+	}
+	return text, nil
 }
 
 // parseBuildArgs parses NAME=value,NAME=value. A part without "=" belongs to the value before it, which contained a

@@ -14,6 +14,7 @@ import (
 	"slipway/api/pattern"
 	"slipway/internal/textfile"
 	"slipway/source/draft"
+	"slipway/source/gitfiles"
 )
 
 // Options are the inputs of Read.
@@ -77,6 +78,8 @@ type App struct {
 	// Data and Secret are paths of the source that no release needs: directories with local data, and the files
 	// that variables come from.
 	Data, Secret []string
+	// Referenced names the variables that the Compose files refer to.
+	Referenced []string
 	// OnlyDatabases says that there is no service but databases, as in a file that is only for developers.
 	OnlyDatabases bool
 	// Guessed has the ports with a URL of which the files do not say that they speak HTTP, as in Options.NotHTTP.
@@ -155,7 +158,7 @@ type converter struct {
 	dotEnvOf  map[string]string  // the included .env that has a variable; "" for that of the project
 	data      []string           // see App.Data
 	contents  map[string]content // see look
-	ignores   gitIgnores
+	gitStatus gitfiles.Lookup
 	ports     int            // how many are published
 	guessed   map[string]int // see App.Guessed
 
@@ -183,7 +186,7 @@ func read(ctx context.Context, o Options) (*App, error) {
 		names: map[string]string{}, databases: map[string]*database{}, paths: map[string]*hostPath{},
 		configs: map[string]string{}, secrets: map[string]string{}, dotEnvOf: map[string]string{},
 		guessed: map[string]int{}, rooted: map[string]string{}, bases: map[*types.BuildConfig]map[string]string{},
-		contents: map[string]content{}, ignores: gitIgnores{root, map[string][]ignoreRule{}},
+		contents: map[string]content{}, gitStatus: gitfiles.FromRules(gitfiles.ReaderOf(root)),
 		replaced: map[[2]string]bool{},
 		top:      draft.New("generate", "resources", "volumes", "configs", "services", "balancers"),
 	}
@@ -198,6 +201,7 @@ func read(ctx context.Context, o Options) (*App, error) {
 	app := &App{
 		File: c.files[0].name, Data: c.data, Secret: c.vars.files, OnlyDatabases: len(c.databases) == len(c.services),
 	}
+	app.Referenced = sortedKeys(c.vars.asked)
 	if !o.Plain {
 		c.moveValues()
 	}

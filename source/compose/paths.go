@@ -15,6 +15,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pattern"
+	"slipway/source/gitfiles"
 )
 
 // hostPath is a path that services mount. It is either files of the release or a volume.
@@ -214,7 +215,7 @@ func (c *converter) look(rel string) content {
 			found.size += api.Bytes(info.Size())
 		}
 		found.files++
-		found.ignored = found.ignored && c.ignores.match(c.short(name))
+		found.ignored = found.ignored && c.gitStatus(c.short(name)) == gitfiles.Ignored
 		return nil
 	})
 	if found.unreadable = err != nil && !found.missing; found.unreadable {

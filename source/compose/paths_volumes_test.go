@@ -104,15 +104,3 @@ x-compose:
 	equal(t, d.volumes(t, "web"), []string{"site/files:/site:files", "a.ini/files:/a.ini:files"})
 	contains(t, d.Manifest, "./a.ini: always", "./site: if-source")
 }
-
-func TestIgnoredFilesAreThoseOfGit(t *testing.T) {
-	dir := project(t, "services: {}\n-- d/.gitignore --\n*\n!keep\n")
-	put(t, dir, ".gitignore", "\uFEFF/top\r\n# x\r\n*.db\r\n!seed.db\r\ncache/\r\na/*\r\n!a/b\r\nx/**/y\r\n")
-	git, ignores := withGit(t, dir).Git, gitIgnores{dir, map[string][]ignoreRule{}}
-	for name := range strings.FieldsSeq("top/f e/top/f e/f.db e/seed.db cache/seed.db e/cache a/b/f a/c/f d/f d/keep x/1/y") {
-		put(t, dir, name, "")
-		if _, err := git("check-ignore", name); ignores.match(name) != (err == nil) {
-			t.Errorf("git ignores %s: %t", name, err == nil)
-		}
-	}
-}

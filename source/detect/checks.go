@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"path"
 	"strings"
+
+	"slipway/source/gitfiles"
 )
 
 // doubt adds a check about the source itself, which also holds if a Compose file runs it.
@@ -105,8 +107,8 @@ func (l *detector) checkSamples() {
 		name := madeFrom(sample)
 		if name != sample &&
 			matches(`(?i)conf|settings|database|secrets|application|keys`, path.Base(name)) &&
-			!matches(`(?i)env|local|test|docker|nginx`, name) && !l.has(name) && l.gitIgnores(name) && !l.pages &&
-			!l.buildNames(sample) {
+			!matches(`(?i)env|local|test|docker|nginx`, name) && !l.has(name) && !l.pages && !l.buildNames(sample) &&
+			l.Git(name) == gitfiles.Ignored {
 			l.doubt("%s is not in the source: if the app needs it, make it from %s before you deploy", name, sample)
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/moby/patternmatcher/ignorefile"
 
 	"slipway/internal/dotenv"
+	"slipway/source/gitfiles"
+	"slipway/source/secretfiles"
 )
 
 // assignments returns the variables of a file such as .env. It leaves out names that a shell would not accept.
@@ -21,7 +23,7 @@ func assignments(text string) map[string]string {
 
 // isPublic reports whether a framework puts a variable into the pages that it builds.
 func (l *detector) isPublic(name string) bool {
-	return l.has("package.json") && matches(`^(?:VITE|NEXT_PUBLIC|PUBLIC|REACT_APP|VUE_APP|GATSBY)_`, name)
+	return l.has("package.json") && secretfiles.IsPublicVariable(name)
 }
 
 // readDotenv reads the files with variables. The image gets those that are part of the source: git tracks them, or they
@@ -53,13 +55,13 @@ func (l *detector) readDotenv() {
 func (l *detector) dotenvFile(name string) {
 	values, why := assignments(l.read(name)), ""
 	public := !slices.ContainsFunc(sorted(values), func(name string) bool { return !l.isPublic(name) })
-	switch {
-	case l.Committed || slices.Contains(l.Tracked, name):
+	switch status := l.Git(name); {
+	case l.Committed || status == gitfiles.Tracked:
 		why = "git tracks it"
-	case l.has("symfony.lock") && name == ".env":
+	case l.has("symfony.lock") && name == ".env" && status != gitfiles.Ignored:
 		why = "Symfony needs it"
-	case l.has(".gitignore") && !l.gitIgnores(name) && (public || path.Base(name) != ".env"):
-		why = ".gitignore does not list it"
+	case public && (status == gitfiles.Unlisted || status == gitfiles.Untracked), secretfiles.BelongsToProject(name, status):
+		why = "git does not ignore it"
 	default:
 		l.ignore = append(l.ignore, name)
 		l.check("%s is left out of the image, as git does not track it; if its values are for production, run: "+
@@ -78,18 +80,6 @@ func (l *detector) examples(values map[string]string, from string, kept bool) {
 			u.example, u.listed, u.kept = value, true, kept
 		}
 	}
-}
-
-// gitIgnores reports whether .gitignore lists the name of a file.
-func (l *detector) gitIgnores(name string) (ignored bool) {
-	for line := range strings.Lines(l.read(".gitignore")) {
-		pattern, not := strings.CutPrefix(strings.TrimSpace(line), "!")
-		pattern = strings.TrimPrefix(strings.TrimPrefix(pattern, "**"), "/")
-		if ok, err := path.Match(pattern, path.Base(name)); err == nil && ok || pattern == name {
-			ignored = !not
-		}
-	}
-	return ignored
 }
 
 // finishIgnore writes the ignore list. If the app has one, it says what that hides from the build.

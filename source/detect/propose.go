@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/source/gitfiles"
 )
 
 // Proposal is what an app needs to run on a rack.
@@ -97,8 +98,8 @@ type Decision struct {
 type Options struct {
 	// Program is the directory of the program to run, if the source has several.
 	Program string
-	// Tracked are the files with variables, such as .env, that git tracks.
-	Tracked []string
+	// Git says which files git tracks or ignores. If it is nil, the .gitignore files of the source decide.
+	Git gitfiles.Lookup
 	// Committed means that git tracks all files.
 	Committed bool
 	// Left is the day of the last commit, if that was long ago.
@@ -184,12 +185,16 @@ type stack interface {
 }
 
 func newDetector(files fs.FS, o Options) *detector {
-	return &detector{
+	l := &detector{
 		directory: directory{files: files, texts: map[string]string{}, codes: map[string]string{}},
 		Options:   o, web: Service{Name: "web"},
 		ignore: []string{".git", ".env", ".env.*", "*.log"}, env: map[string]variable{}, uses: map[string]*use{},
 		workdir: "/app", origin: ".",
 	}
+	if l.Git == nil {
+		l.Git = gitfiles.FromRules(l.read)
+	}
+	return l
 }
 
 // Look proposes files for the app in a directory, or for the only one below it.
@@ -242,12 +247,7 @@ func (l *detector) lookBelow() *Proposal {
 	if len(dirs) != 1 {
 		return nil
 	}
-	o := Options{Left: l.Left, Committed: l.Committed}
-	for _, name := range l.Tracked {
-		if rest, ok := strings.CutPrefix(name, dirs[0]+"/"); ok {
-			o.Tracked = append(o.Tracked, rest)
-		}
-	}
+	o := Options{Left: l.Left, Committed: l.Committed, Git: l.Git.Below(dirs[0])}
 	sub, err := fs.Sub(l.files, dirs[0])
 	if err != nil {
 		return nil

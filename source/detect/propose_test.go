@@ -20,8 +20,9 @@ import (
 	"github.com/rogpeppe/go-internal/txtar"
 
 	"slipway/api"
-	"slipway/cmd/slipway/develop/recipe"
 	"slipway/manifest"
+	"slipway/source/gitfiles"
+	"slipway/source/recipe"
 )
 
 // files returns a directory. Each line of text is a name, and after a space its content; \n is a newline.
@@ -78,7 +79,12 @@ func apps(t testing.TB) map[string]app {
 						t.Fatal(err)
 					}
 				case "tracked":
-					a.options.Tracked = strings.Fields(text)
+					a.options.Git = func(name string) gitfiles.Status {
+						if slices.Contains(strings.Fields(text), name) {
+							return gitfiles.Tracked
+						}
+						return gitfiles.Untracked
+					}
 				default:
 					a.wants = append(a.wants, [2]string{word, text})
 				}

@@ -169,7 +169,8 @@ func (s CLI) Build(
 func (s CLI) readBuildSource(
 	ctx context.Context, rack *client.Client, app api.AppName, dir string, f *BuildFlags,
 ) (m source.ManifestFile, err error) {
-	request := source.Request{Dir: dir, Name: f.manifest, Compose: f.Compose, App: app, Development: f.development}
+	request := source.Request{Dir: dir, Name: f.manifest, Compose: f.Compose, App: app, Development: f.development,
+		BuildArgs: f.args}
 	request.Changes, err = portChange(f.port)
 	if err != nil {
 		return m, err
@@ -187,6 +188,10 @@ func (s CLI) readBuildSource(
 		}
 	}
 	if err := cmp.Or(m.Check(), m.CheckVariables(app)); err != nil {
+		return m, err
+	}
+	request.LocalRack = f.development && isLocalRack(ctx, rack)
+	if err := m.ScreenSecrets(ctx, s.Shell, request); err != nil {
 		return m, err
 	}
 	for _, note := range m.Notes(f.verbose) {

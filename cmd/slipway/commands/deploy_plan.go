@@ -85,11 +85,11 @@ func (s CLI) dryRun(ctx context.Context, rack *client.Client, app api.AppName, d
 	if err != nil {
 		return err
 	}
-	m, err := s.ReadSource(ctx, rack, source.Request{
-		Dir: dir, Name: f.manifest, Compose: f.Compose, App: app, Development: f.development, Changes: changes,
-	})
+	request := source.Request{Dir: dir, Name: f.manifest, Compose: f.Compose, App: app, Development: f.development,
+		Changes: changes, BuildArgs: f.args}
+	m, err := s.ReadSource(ctx, rack, request)
 	if err == nil {
-		err = cmp.Or(m.Check(), m.CheckVariables(app))
+		err = cmp.Or(m.Check(), m.CheckVariables(app), m.ScreenSecrets(ctx, s.Shell, request))
 	}
 	if err != nil {
 		return err

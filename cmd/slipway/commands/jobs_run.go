@@ -147,14 +147,14 @@ func (s CLI) runJob(ctx context.Context, rack *client.Client, app api.AppName, f
 		return shell.Usage("no job was started, because a job does not receive standard input; " +
 			"to pipe data into a command, use: slipway run")
 	}
+	m := source.ManifestFile{Name: "Dockerfile", Text: "services: {job: {build: .}}"}
 	if dir != "" {
-		err = s.CheckGuess(ctx, rack, app, ".")
+		err = cmp.Or(s.CheckGuess(ctx, rack, app, "."), m.ScreenSecrets(ctx, s.Shell, source.Request{Dir: dir}))
 	}
 	if err == nil && (dir != "" || f.Image != "") {
 		err = s.EnsureApp(ctx, rack, app)
 	}
 	if err == nil && dir != "" {
-		m := source.ManifestFile{Name: "Dockerfile", Text: "services: {job: {build: .}}"}
 		f.Source, err = source.Send(ctx, s.Shell, rack, app, dir, m, nil)
 	}
 	if err != nil {

@@ -22,9 +22,9 @@ import (
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/api/tree"
-	"slipway/cmd/slipway/develop/recipe"
 	"slipway/runtime"
 	"slipway/source"
+	"slipway/source/recipe"
 )
 
 // agent serves the files of one process, which has the files of this machine.

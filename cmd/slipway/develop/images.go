@@ -12,9 +12,9 @@ import (
 
 	"slipway/api"
 	"slipway/api/tree"
-	"slipway/cmd/slipway/develop/recipe"
 	"slipway/manifest"
 	"slipway/source"
+	"slipway/source/recipe"
 )
 
 // image says how files of the developer come into the image of a service.

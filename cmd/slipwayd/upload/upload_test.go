@@ -173,3 +173,18 @@ func TestAWrittenDirectoryKeepsItsData(t *testing.T) {
 		t.Errorf("%+v: %v", src, err)
 	}
 }
+
+func TestAnUploadKeepsItsSecretsOutOfTheImage(t *testing.T) {
+	u := uploaded(t, "slipway.yml", "services: {web: {build: .}}", "Dockerfile", "FROM a\nCOPY . /w/\n", ".env", "KEY=hunter22")
+	if _, err := Read(t.Context(), u); api.CodeOf(err) != api.CodeInvalid || !strings.Contains(err.Error(), "add !.env") {
+		t.Errorf("a file that the Dockerfile copies: %v", err)
+	}
+	write(t, filepath.Join(u.Dir, "Dockerfile"), "FROM a\nCOPY src /w/\n")
+	if m, err := read(t.Context(), u); err != nil || fmt.Sprint(m.Withheld.Omitted) != "[.env]" {
+		t.Errorf("a file that it does not copy: %+v, %v", m.Withheld, err)
+	}
+	u.Committed = true
+	if m, err := read(t.Context(), u); err != nil || len(m.Withheld.Omitted) > 0 {
+		t.Errorf("a commit: %+v, %v", m.Withheld, err)
+	}
+}

@@ -20,6 +20,9 @@ const development = "development"
 // Recipe is what a Dockerfile does with the files of its context.
 type Recipe struct {
 	copies []*copied
+	last   *stage
+	// hasVariables means that a build argument can change which files are copied.
+	hasVariables bool
 }
 
 // copied is one source of a COPY or ADD instruction.
@@ -46,6 +49,16 @@ type Effect struct {
 // Read reads a Dockerfile. target is the stage that the manifest names; "" is the last one. The stage named development
 // comes first, as when the rack builds it. args are the values of build arguments.
 func Read(text []byte, target string, args map[string]string) (*Recipe, error) {
+	return read(text, args, target, development)
+}
+
+// ReadStage is Read for a build that is not for a developer.
+func ReadStage(text []byte, target string, args map[string]string) (*Recipe, error) {
+	return read(text, args, target)
+}
+
+// read reads the last of the targets that the Dockerfile has, or else its last stage.
+func read(text []byte, args map[string]string, targets ...string) (*Recipe, error) {
 	parsed, err := parser.Parse(bytes.NewReader(text))
 	if err != nil {
 		return nil, err
@@ -64,13 +77,13 @@ func Read(text []byte, target string, args map[string]string) (*Recipe, error) {
 	}
 	r.global = global.env
 	at := len(stages) - 1
-	for _, name := range []string{target, development} {
+	for _, name := range targets {
 		if i, ok := instructions.HasStage(stages, name); ok && name != "" {
 			at = i
 		}
 	}
 	s := r.stage(at)
-	return &Recipe{copies: slices.Concat(s.copies, r.used)}, nil
+	return &Recipe{copies: slices.Concat(s.copies, r.used), last: s, hasVariables: r.hasVariables}, nil
 }
 
 // reading follows the instructions of a Dockerfile.
@@ -81,15 +94,17 @@ type reading struct {
 	global map[string]string
 	done   map[int]*stage
 	// used are the sources of stages from which the image gets something.
-	used []*copied
+	used         []*copied
+	hasVariables bool // see Recipe
 }
 
 // stage is what is known after the last instruction of a stage.
 type stage struct {
-	env     map[string]string
-	workdir string          // "" is that of an image that is not known here
-	dirs    map[string]bool // known to be directories
-	copies  []*copied
+	env       map[string]string
+	workdir   string          // "" is that of an image that is not known here
+	dirs      map[string]bool // known to be directories
+	copies    []*copied
+	transfers []transfer
 }
 
 // Get implements shell.EnvGetter.
@@ -125,7 +140,8 @@ func (r *reading) stage(i int) *stage {
 	base := r.word(&stage{env: r.global}, r.stages[i].BaseName)
 	if at, ok := instructions.HasStage(r.stages[:i], base); ok {
 		below := r.stage(at)
-		s.workdir = below.workdir
+		s.workdir, s.transfers = below.workdir, slices.Clone(below.transfers)
+		r.hasVariables = r.hasVariables || base != r.stages[i].BaseName
 		for k, v := range below.env {
 			s.env[k] = v
 		}
@@ -163,7 +179,9 @@ func (r *reading) command(s *stage, at int, c instructions.Command) {
 		}
 	case *instructions.CopyCommand:
 		if c.From != "" {
-			r.use(at, r.word(s, c.From))
+			if from := r.use(at, r.word(s, c.From)); from != nil {
+				s.transfers = append(s.transfers, transfer{from, r.sources(s, c.SourcesAndDest, c.ExcludePatterns, c.Parents)})
+			}
 			return
 		}
 		r.copy(s, c.SourcesAndDest, c.ExcludePatterns, c.Parents)
@@ -192,22 +210,30 @@ func (r *reading) declare(s *stage, args []instructions.KeyValuePairOptional, gl
 	}
 }
 
-// use notes that the image gets something from another stage: what went into that is only used to build.
-func (r *reading) use(at int, name string) {
+// use notes that the image gets something from another stage: what went into that is only used to build. It returns
+// that stage; nil for an image.
+func (r *reading) use(at int, name string) *stage {
 	from, ok := instructions.HasStage(r.stages[:at], name)
 	if n, err := strconv.Atoi(name); err == nil && n >= 0 && n < at {
 		from, ok = n, true
 	}
 	if !ok {
-		return // another image
+		return nil
 	}
 	for _, c := range r.stage(from).copies {
 		r.used = append(r.used, &copied{from: c.from, exclude: c.exclude, used: true, read: readsAll})
 	}
+	return r.stage(from)
 }
 
 // copy adds the sources of a COPY or ADD.
 func (r *reading) copy(s *stage, c instructions.SourcesAndDest, exclude []string, parents bool) {
+	s.copies = append(s.copies, r.sources(s, c, exclude, parents)...)
+	r.hasVariables = r.hasVariables || strings.Contains(strings.Join(c.SourcePaths, " "), "$")
+}
+
+// sources returns what an instruction copies, and where to.
+func (r *reading) sources(s *stage, c instructions.SourcesAndDest, exclude []string, parents bool) (all []*copied) {
 	to := r.word(s, c.DestPath)
 	dir := strings.HasSuffix(to, "/") || to == "." || strings.HasSuffix(to, "/.") || parents ||
 		len(c.SourcePaths)+len(c.SourceContents) > 1
@@ -232,9 +258,10 @@ func (r *reading) copy(s *stage, c instructions.SourcesAndDest, exclude []string
 		if from == "" {
 			from = "."
 		}
-		s.copies = append(s.copies, &copied{from: from, to: to, dir: dir || strings.ContainsAny(from, "*?["),
+		all = append(all, &copied{from: from, to: to, dir: dir || strings.ContainsAny(from, "*?["),
 			parents: parents, exclude: without})
 	}
+	return all
 }
 
 // Of returns the effect of a change of a file or directory. name is relative to the context. A directory is never read
