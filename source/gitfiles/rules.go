@@ -103,11 +103,27 @@ func parseRule(line string) (r rule) {
 	if !strings.Contains(line, "/") {
 		line = anyDepth + "/" + line
 	}
-	r.parts = strings.Split(goSyntax.Replace(strings.TrimPrefix(line, "/")), "/")
+	r.parts = splitPattern(goSyntax.Replace(strings.TrimPrefix(line, "/")))
 	if last := len(r.parts) - 1; r.parts[last] == anyDepth { // "dir/**" matches what is in dir, but not dir itself
 		r.parts = slices.Insert(r.parts, last, "*")
 	}
 	return r
+}
+
+// splitPattern splits a pattern at the slashes that are not in a character class.
+func splitPattern(pattern string) (parts []string) {
+	start, inClass := 0, false
+	for i := 0; i < len(pattern); i++ {
+		switch c := pattern[i]; {
+		case c == '\\':
+			i++
+		case c == '[' || c == ']':
+			inClass = c == '['
+		case c == '/' && !inClass:
+			parts, start = append(parts, pattern[start:i]), i+1
+		}
+	}
+	return append(parts, pattern[start:])
 }
 
 // matchParts reports whether a path matches a pattern. It backtracks only to the last anyDepth, so no pattern is slow.
