@@ -65,7 +65,7 @@ func TestTheValuesOfAComposeFileStayWithItsBuild(t *testing.T) {
 		r.must(r.Promote(r.ctx, "shop", ""))
 		runs("shop", "one")
 
-		r.types("slipway apps clone shop copy")
+		r.types("slipway apps clone shop --name copy")
 		runs("copy", "one")
 
 		r.must(r.CreateApp(r.ctx, "live"))
@@ -97,6 +97,10 @@ func TestAViewerSeesNoWrittenValues(t *testing.T) {
 		if stored := r.liveManifest("shop"); strings.Contains(stored, "s3cret") {
 			t.Errorf("the rack stores\n%s", stored)
 		}
+		services, err := viewer.Services(r.ctx, "shop")
+		sees(pb.Marshal(services), err)
+		builds, err := viewer.Builds(r.ctx, "shop")
+		sees(pb.Marshal(builds), err)
 		all, err := viewer.Releases(r.ctx, "shop")
 		sees(pb.Marshal(all), err)
 		for _, listed := range all {

@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"slices"
 
 	"slipway/api"
 	"slipway/manifest"
@@ -38,7 +39,7 @@ func (s *Server) shownManifestInfo(ctx context.Context, app api.AppName, info ap
 // filtered, so it is made again; it is left out if a manifest is gone.
 func hiddenDiff(v *state.View, p *api.Proposal) *api.ReleaseDiff {
 	diff := *p.Diff
-	diff.Manifest = ""
+	diff.Manifest, diff.Services = "", hiddenFields(diff.Services)
 	from, deployed := v.Release(diff.From)
 	if !deployed {
 		from = &api.Release{}
@@ -47,4 +48,19 @@ func hiddenDiff(v *state.View, p *api.Proposal) *api.ReleaseDiff {
 		diff.Manifest = releases.DiffText(manifest.HideValues(from.Manifest), manifest.HideValues(b.Manifest))
 	}
 	return &diff
+}
+
+// hiddenFields returns the differences of services without build arguments and password hashes.
+func hiddenFields(services []api.ServiceDiff) []api.ServiceDiff {
+	services = slices.Clone(services)
+	for i := range services {
+		fields := slices.Clone(services[i].Fields)
+		for j, f := range fields {
+			if f.Name == "build.args" || f.Name == "http.logins" {
+				fields[j] = api.ValueDiff{Name: f.Name, Change: f.Change}
+			}
+		}
+		services[i].Fields = fields
+	}
+	return services
 }

@@ -226,6 +226,9 @@ func (s *Server) DiffReleases(ctx context.Context, r *pb.DiffReleasesRequest) (*
 		return nil, err
 	}
 	diff.Env = releases.DiffValues(before, after, r.GetReveal())
+	if !s.cfg.Callers.CanExec(ctx, a.Name) {
+		diff.Services = hiddenFields(diff.Services)
+	}
 	return &diff, nil
 }
 
