@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 
 	"slipway/api"
@@ -68,19 +67,13 @@ func TestAnotherAppReachesOnlyWhatIsDeclared(t *testing.T) {
 	r.Must("apps", "create", "guest", "--team", "guests")
 	r.Must("apps", "create", "office")
 	r.Must("env", "set", "PASSWORD=correct-horse", "-a", "office")
-	wiki := filepath.Join(r.Dir, "src", "wiki")
-	r.must(os.MkdirAll(wiki, 0o755))
-	r.must(os.WriteFile(filepath.Join(wiki, "compose.yaml"), []byte(wikiCompose), 0o644))
-	caller := r.source("caller", "services:\n  web:"+serves)
-	var deployments sync.WaitGroup
-	for app, dir := range map[string]string{"office": r.source("office", officeManifest), "wiki": wiki, "blog": caller, "guest": caller} {
-		deployments.Go(func() {
-			if out, code := r.Slipway("deploy", dir, "-a", app); code != 0 {
-				t.Errorf("deploy %s: exit code %d\n%s", app, code, out)
-			}
-		})
-	}
-	deployments.Wait()
+	r.put("office", officeManifest)
+	dir := filepath.Join(r.Dir, "src", "wiki")
+	r.must(os.MkdirAll(dir, 0o755))
+	r.must(os.WriteFile(filepath.Join(dir, "compose.yaml"), []byte(wikiCompose), 0o644))
+	r.Must("deploy", dir, "-a", "wiki")
+	r.put("blog", "services:\n  web:"+serves)
+	r.put("guest", "services:\n  web:"+serves)
 
 	all := r.listeners()
 	for app, declared := range map[string][]string{
