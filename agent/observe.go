@@ -68,6 +68,7 @@ func (w *processObserver) container(ctx context.Context, a *api.Assignment) (hea
 	in := health.Container{Commands: a.Moments, Exec: func(ctx context.Context, x runtime.ExecSpec) (int, error) {
 		return w.runtime.Exec(ctx, a.Process, x)
 	}}
+	in.Written = a.Written
 	if g := engines.Of(a.Spec.Resource).Greeting; g != nil && g.Instead != nil {
 		in.Greeting = g.Instead(a.Env)
 	}

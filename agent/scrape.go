@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -80,7 +81,8 @@ func read(ctx context.Context, a *api.Assignment, addr, node string) (samples []
 	}
 	samples, left, problem := fit(metrics)
 	if err != nil {
-		up, problem = 0, fmt.Sprintf("%s on port %d cannot be read: %v", page.Path, page.Port, rootCause(err))
+		path := cmp.Or(a.Written[page.Path], page.Path)
+		up, problem = 0, fmt.Sprintf("%s on port %d cannot be read: %v", path, page.Port, rootCause(err))
 	}
 	own := func(name string, value float64, more ...string) history.Sample {
 		return history.Sample{Labels: history.Key(slices.Concat([]string{"__name__", name}, labels, more)...), Value: value}

@@ -28,6 +28,8 @@ type Assignment struct {
 	Configs map[string]string   `json:"configs,omitempty"`
 	Secrets map[string]string   `json:"secrets,omitempty"`
 	Moments map[Moment][]string `json:"moments,omitempty"`
+	// Written has the paths of Spec that contain values of variables, as the manifest writes them. Messages show these.
+	Written map[string]string `json:"written,omitempty"`
 	// InitImage is the image of Spec.InitContainer, if it has its own.
 	InitImage Image            `json:"init_image,omitzero"`
 	Run       *RunSpec         `json:"run,omitempty"`

@@ -171,7 +171,6 @@ func TestWarnings(t *testing.T) {
 		{"image", "services: {web: {image: y}}", `line 1: services.web.image is read as the text "y"; YAML 1.1, and so Convox, reads "true": write it in quotes`},
 		{"missing", "services: {web: {command: run ${NOPE}}}", `line 1: services.web.command: ${NOPE} is empty, the environment has no NOPE`},
 		{"operator", "services:\n  web:\n    command: run ${NOPE%x}", `line 3: services.web.command: "${NOPE%x}" is neither a name nor one with :-, -, :?, ?, :+ or +; to leave it to a shell or to the program, begin it with $${`},
-		{"unencrypted", "services:\n  web:\n    build: {args: [TOKEN=${HOST}]}", `line 3: services.web.build.args[0]: holds a value of the environment and is stored unencrypted; only environment and command are encrypted`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -189,28 +188,6 @@ func TestWarnings(t *testing.T) {
 	}
 	if m := load(t, "x-base: &b {port: 80}\nservices: {web: {<<: *b}}", nil); len(m.Warnings) != 0 || m.Specs()[0].Port.Number != 80 {
 		t.Errorf("a place for anchors: warnings %v, spec %+v", m.Warnings, m.Specs()[0])
-	}
-}
-
-// TestOnlyWhatMayBeASecretIsCalledUnencrypted: variables in attributes such as domain or image cause no warning,
-// because Convox documents this use. Where a value may be a secret, the warning says that it is stored unencrypted.
-func TestOnlyWhatMayBeASecretIsCalledUnencrypted(t *testing.T) {
-	t.Parallel()
-	const text = `
-services:
-  web: {domain: "${HOST}", image: "app:${TAG}", port: "${PORT}", health: "/${TAG}", scale: {count: "${PORT}"}, volumes: ["${TAG}:/data:ro"], resources: ["${TAG}"]}
-resources: {x: {type: postgres, options: {version: "${PORT}"}}}
-timers: {t: {service: "${WEB}", command: "run ${TAG}", schedule: "${AT}"}}`
-	if m := load(t, text, map[string]string{"HOST": "a.example.org", "TAG": "x", "PORT": "80", "WEB": "web", "AT": "@daily"}); len(m.Warnings) != 0 {
-		t.Errorf("warnings: %v", m.Warnings)
-	}
-	for _, secret := range []string{
-		"services: {web: {build: {args: [\"TOKEN=${TAG}\"]}}}", "services: {web: {labels: {token: \"${TAG}\"}}}",
-		"resources: {db: {type: rds-postgres, options: {masterUserPassword: \"${TAG}\"}}}",
-	} {
-		if m := load(t, secret, map[string]string{"TAG": "x"}); len(m.Warnings) != 1 || !strings.Contains(m.Warnings[0].String(), "unencrypted") {
-			t.Errorf("%s: warnings %v", secret, m.Warnings)
-		}
 	}
 }
 

@@ -18,9 +18,9 @@ func (l *loader) pullLogins(n *tree.Node) (logins []api.PullLogin) {
 		switch {
 		case registry == nil || password == nil && login.Variable == "": // checkService reports it
 		case login.Variable == "":
-			l.NotActing(item.Path)
-			l.Instead(item.Path, "its password is in the manifest, which is stored unencrypted: change the password, "+
-				"store it with slipway env set PULL_PASSWORD=..., and write passwordEnv: PULL_PASSWORD")
+			w := l.Warn(password, "%s: the password must not be in the manifest, which every viewer can read", item.Path)
+			w.Hint("store it with slipway env set PULL_PASSWORD=..., and write passwordEnv: PULL_PASSWORD")
+			w.Slip = true
 		case err != nil:
 			l.NotActing(item.Path)
 			l.Instead(item.Path, "write its registry as in the name of an image: registry.example.org:5000")

@@ -56,6 +56,7 @@ import (
 	"slipway/server/peers/forward"
 	"slipway/server/peers/gossip"
 	"slipway/server/peers/raftlink"
+	"slipway/server/redact"
 	"slipway/server/secrets"
 	"slipway/server/steps"
 	"slipway/server/troubles"
@@ -419,8 +420,12 @@ func (s *Server) confirmReads(
 
 // serveGRPC sets up the gRPC server for clients, agents and machines that join.
 func (s *Server) serveGRPC() {
+	filter := redact.New(redact.Config{
+		View: s.store.View, Redactor: secrets.New(s.keyring).Redactor, MayRead: auth.CanExec, IsAdmin: auth.IsAdmin,
+	})
 	options := append(s.guard.ServerOptions(s.forward),
-		grpc.ChainUnaryInterceptor(s.unaryAtFloor, s.confirmReads), grpc.ChainStreamInterceptor(s.streamAtFloor),
+		grpc.ChainUnaryInterceptor(s.unaryAtFloor, filter.Unary, s.confirmReads),
+		grpc.ChainStreamInterceptor(s.streamAtFloor, filter.Stream),
 		grpc.Creds(forward.NewHandshakes(credentials.NewTLS(s.identity.Server()))), grpc.NumStreamWorkers(callWorkers))
 	s.grpc = grpc.NewServer(slices.Concat(recoverCalls(s.panics), checkLevels(s.cfg.Version), options, connOptions)...)
 	calls.Register(s.grpc, s.control.Handlers())

@@ -19,6 +19,8 @@ import (
 type Container struct {
 	// Commands are those of the manifest.
 	Commands map[api.Moment][]string
+	// Written has the paths that contain values of variables, as the manifest writes them.
+	Written map[string]string
 	// Image is the check of the image, if the service asks for it.
 	Image runtime.HealthCheck
 	// Greeting replaces the usual greeting of a database. It is nil for most processes.

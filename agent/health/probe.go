@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -26,8 +27,17 @@ const (
 type check struct {
 	kind    string
 	target  string // description for users
+	origin  string // of an HTTP check: its URL without the path
 	timeout time.Duration
 	do      func(context.Context) (status int, err error)
+}
+
+// showing makes an HTTP check name its path as the manifest writes it, unless that is "".
+func (c *check) showing(written string) *check {
+	if written != "" && c.origin != "" {
+		c.target = "GET " + c.origin + "/" + strings.TrimPrefix(written, "/")
+	}
+	return c
 }
 
 // run runs the probe once. The result has no Kind if the probe could not say anything about the process.
@@ -80,7 +90,7 @@ func checks(spec *api.ServiceSpec, in Container, addr string) []*check {
 		main.do = func(ctx context.Context) (int, error) { return 0, greet(ctx, hostport, in.Greeting) }
 	default:
 		main = newCheck(KindHealth, spec, addr, h.Path, h.TCP || spec.Port.Scheme == api.SchemeTCP && h.Port == 0, h.Port,
-			h.Timeout)
+			h.Timeout).showing(in.Written[h.Path])
 	}
 	if c := withPorts(main, spec, addr); c != nil {
 		out = append(out, c)
@@ -91,7 +101,8 @@ func checks(spec *api.ServiceSpec, in Container, addr string) []*check {
 		case p.Command:
 			out = append(out, in.check(kind, api.TargetCommand, in.Commands[moments[kind]], p.Timeout))
 		default:
-			out = append(out, newCheck(kind, spec, addr, p.Path, p.TCP || p.Path == "", p.Port, p.Timeout))
+			c := newCheck(kind, spec, addr, p.Path, p.TCP || p.Path == "", p.Port, p.Timeout)
+			out = append(out, c.showing(in.Written[p.Path]))
 		}
 	}
 	return out
@@ -135,7 +146,7 @@ func newCheck(kind string, spec *api.ServiceSpec, addr, path string, tcp bool, p
 	u.Scheme, u.Host = scheme, hostport
 	address := u.String()
 	client := newClient()
-	c.target = "GET " + address
+	c.target, c.origin = "GET "+address, scheme+"://"+hostport
 	c.do = func(ctx context.Context) (int, error) { return get(ctx, client, address, spec.Health.Host) }
 	return c
 }

@@ -60,13 +60,29 @@ func (k *Keyring) Seal(plain, aad []byte) []byte {
 	k.mu.RLock()
 	key := k.keys[len(k.keys)-1]
 	k.mu.RUnlock()
-	aead := key.aead
-	out := make([]byte, headSize+aead.NonceSize(), headSize+aead.NonceSize()+len(plain)+aead.Overhead())
+	nonce := make([]byte, key.aead.NonceSize())
+	rand.Read(nonce)
+	return key.seal(nonce, plain, aad)
+}
+
+// SealStable is like Seal, but always gives the same result for the same input, also after a rotation. So sealed values
+// can be compared. Its nonce is a keyed digest of the input, so two different inputs do not share one.
+func (k *Keyring) SealStable(plain, aad []byte) []byte {
+	k.mu.RLock()
+	key := k.keys[0]
+	k.mu.RUnlock()
+	m := hmac.New(sha256.New, key.Secret)
+	m.Write(binary.BigEndian.AppendUint64([]byte("\x00nonce"), uint64(len(aad))))
+	m.Write(aad)
+	m.Write(plain)
+	return key.seal(m.Sum(nil)[:key.aead.NonceSize()], plain, aad)
+}
+
+func (key Key) seal(nonce, plain, aad []byte) []byte {
+	out := make([]byte, headSize, headSize+len(nonce)+len(plain)+key.aead.Overhead())
 	out[0] = sealedVersion
 	binary.BigEndian.PutUint32(out[1:], key.ID)
-	nonce := out[headSize:]
-	rand.Read(nonce)
-	return aead.Seal(out, nonce, plain, aad)
+	return key.aead.Seal(append(out, nonce...), nonce, plain, aad)
 }
 
 // Open decrypts what Seal returned, with the same aad.

@@ -26,7 +26,7 @@ func (s *Server) GetEnv(ctx context.Context, r *pb.ObjectRequest) (*pb.EnvReply,
 	}
 	env, err := s.releases.Env(release)
 	if err == nil {
-		err = s.noteRead(ctx, v, release)
+		err = s.noteRead(ctx, a.Name, string(release.ID))
 	}
 	if err != nil {
 		return nil, err

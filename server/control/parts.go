@@ -75,6 +75,7 @@ func (s *Server) connect() {
 	}
 	s.metrics = metrics.New(metrics.Config{
 		Store: c.Store, Agents: c.Agents, Callers: metricsCallers{s}, Now: c.Now, History: c.History, Members: c.Members,
+		OpenText: s.secrets.OpenText,
 	})
 	s.troubles = watch.New(watch.Config{
 		Store: c.Store, Metrics: s.metrics, Issuers: s.issuers, Now: c.Now, Drains: s.drainReports,

@@ -214,7 +214,6 @@ func (s *Server) DiffReleases(ctx context.Context, r *pb.DiffReleasesRequest) (*
 	}
 	diff := api.ReleaseDiff{
 		From: from.ID, To: to.ID, Builds: [2]api.BuildID{from.Build, to.Build},
-		Services: releases.DiffServices(from.Services, to.Services),
 		Manifest: releases.DiffText(s.shownManifest(ctx, a.Name, from.Manifest), s.shownManifest(ctx, a.Name, to.Manifest)),
 	}
 	before, err := s.releases.Values(from)
@@ -225,8 +224,8 @@ func (s *Server) DiffReleases(ctx context.Context, r *pb.DiffReleasesRequest) (*
 	if err != nil {
 		return nil, err
 	}
+	diff.Services = releases.DiffServices(s.releases.SealedServices(from, before), s.releases.SealedServices(to, after))
 	diff.Env = releases.DiffValues(before, after, r.GetReveal())
-	if !s.cfg.Callers.CanExec(ctx, a.Name) {
 		diff.Services = hiddenFields(diff.Services)
 	}
 	return &diff, nil

@@ -28,12 +28,20 @@ type secrets interface {
 	Certificate(r *state.Certificate) (string, error)
 	TicketKeys(r *state.TicketKeys) (string, error)
 	Drain(r *state.LogDrain) (api.DrainTarget, error)
+	OpenText(text string) string
 	// ServerCertificate returns a new certificate of the rack's CA, and its key, in PEM.
 	ServerCertificate(hosts ...string) ([]byte, error)
 }
 
 // assignment returns the assignment of a process.
 func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, error) {
+	a, err := sealedAssignment(v, p, open)
+	openTexts(&a, open.OpenText)
+	return a, err
+}
+
+// sealedAssignment is assignment with the sealed texts of its release or build.
+func sealedAssignment(v *state.View, p *api.Process, open secrets) (api.Assignment, error) {
 	if p.Kind == api.KindPurge {
 		return purgeAssignment(p), nil
 	}

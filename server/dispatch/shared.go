@@ -20,6 +20,8 @@ import (
 type sharedDocs struct {
 	servers func() *pb.Servers
 	sticky  func() [][]byte
+	// openText opens sealed texts. If it is nil, there are none.
+	openText api.TextFunc
 	// allDrains returns the message with the drains. If it is nil, there are none.
 	allDrains func(*state.View) *pb.ServerMessage
 
@@ -112,6 +114,9 @@ func (d *sharedDocs) write() (moved bool, named, peers int) {
 	moved = was != [...]uint64{d.names.at, d.peers.at}
 	if d.routes == nil || d.version != v.RoutesVersion() {
 		table := routeTable(v)
+		if d.openText != nil {
+			openRoutes(table.Routes, d.openText)
+		}
 		table.StickyKeys = d.sticky()
 		d.version, moved = table.Version, true
 		d.routes = &pb.ServerMessage{Kind: &pb.ServerMessage_Routes{Routes: &pb.Routes{Version: table.Version,

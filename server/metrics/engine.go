@@ -33,6 +33,8 @@ type Config struct {
 	Agents  helper.Agents
 	Callers Callers
 	Now     func() time.Time
+	// OpenText opens the sealed texts in the queries of releases. It may be nil.
+	OpenText api.TextFunc
 	// History reads the metrics of this server. It may be nil.
 	History func(history.Query, func([]history.Series) error) error
 	// Members lists the rack's servers. It may be nil.
@@ -47,3 +49,11 @@ type Engine struct {
 
 // New returns an Engine.
 func New(cfg Config) *Engine { return &Engine{cfg: cfg, promQL: newPromQL()} }
+
+// opened returns the real text of a query of a release.
+func (e *Engine) opened(query string) string {
+	if e.cfg.OpenText == nil {
+		return query
+	}
+	return e.cfg.OpenText(query)
+}

@@ -177,14 +177,14 @@ func (e *Engine) CanaryValue(
 func (e *Engine) queryValue(
 	ctx context.Context, app api.AppName, query string, hidden func(pairs []string) bool,
 ) (float64, error) {
-	if err := api.CheckMetricsQuery(query); err != nil {
+	if err := api.CheckMetricsQuery(e.opened(query)); err != nil {
 		return 0, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, valueMax)
 	defer cancel()
 	c := &collector{engine: e, ctx: ctx, app: app, own: true, hidden: hidden}
 	options := promql.NewPrometheusQueryOpts(false, freshMax, nil)
-	q, err := e.promQL.engine.NewInstantQuery(ctx, c, options, query, e.cfg.Now())
+	q, err := e.promQL.engine.NewInstantQuery(ctx, c, options, e.opened(query), e.cfg.Now())
 	answer, err := queryResult(ctx, q, err)
 	switch {
 	case err != nil:

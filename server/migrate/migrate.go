@@ -37,6 +37,7 @@ var migrations = []migration{
 	{state.FormatV05, "record which sizes are defaults", markDefaults},
 	{state.FormatV05, "take over the moves that a client was driving", takeOverMoves},
 	{state.FormatV07, "record which services share volumes between copies", recordSharedVolumes},
+	{state.FormatV07, "encrypt the settings that contain values of variables", sealTexts},
 }
 
 // Run applies the migrations that the rack's format allows. The leader calls it before it decides anything else, when

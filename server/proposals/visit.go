@@ -95,7 +95,7 @@ func (rn *Runner) visitCopy(ctx context.Context, app api.AppName, spec *api.Serv
 	}
 	defer through.CloseIdleConnections()
 	var report visit.Report
-	at, err := url.Parse(address)
+	at, err := url.Parse(rn.cfg.Secrets.OpenText(address))
 	if err == nil {
 		report, err = visit.Page(ctx, asRouter{through, spec.Port.Scheme}, at)
 	}

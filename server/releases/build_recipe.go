@@ -41,7 +41,7 @@ func (mk *Maker) Recipe(
 		}
 		recipe = &api.BuildRecipe{Given: secrets.Args, Arguments: slices.DeleteFunc(Arguments(dockerfiles, b.Manifest),
 			func(name string) bool { _, given := secrets.Args[name]; return given })}
-		recipe.Values = ArgumentValues(recipe.Arguments, b.Services, secrets.Env)
+		recipe.Values = ArgumentValues(recipe.Arguments, mk.opened(b.Services), secrets.Env)
 	}
 	if recipe.Bases == nil {
 		recipe.Bases = b.Pulls
@@ -124,7 +124,7 @@ func (mk *Maker) WasLive(v *state.View, a *api.App, recipe *api.BuildRecipe, r *
 
 func (mk *Maker) argumentsIn(recipe *api.BuildRecipe, r *api.Release) (api.ArgumentValues, error) {
 	env, err := mk.BuilderEnv(r)
-	return ArgumentValues(recipe.Arguments, r.Services, env), err
+	return ArgumentValues(recipe.Arguments, mk.opened(r.Services), env), err
 }
 
 // BuilderEnv returns the variables of a release as a build gets them, without the replacements of a developer's

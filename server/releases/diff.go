@@ -76,12 +76,28 @@ func fieldsByService(specs []api.ServiceSpec) map[api.ServiceName]map[string]str
 	for i := range specs {
 		fields := map[string]string{}
 		var tree map[string]json.RawMessage
-		if err := json.Unmarshal(pb.Marshal(specs[i]), &tree); err == nil {
+		if err := json.Unmarshal(pb.Marshal(withoutHashes(specs[i])), &tree); err == nil {
 			flatten("", tree, fields)
 		}
 		out[specs[i].Name] = fields
 	}
 	return out
+}
+
+// withoutHashes returns a service without the hashes of the passwords in variables, which would let a reader guess them.
+// Their salt differs in every release anyway.
+func withoutHashes(spec api.ServiceSpec) api.ServiceSpec {
+	if spec.HTTP == nil {
+		return spec
+	}
+	settings := *spec.HTTP
+	settings.Logins, spec.HTTP = slices.Clone(settings.Logins), &settings
+	for i := range settings.Logins {
+		if l := &settings.Logins[i]; l.Variable != "" && l.Hash != "" {
+			l.Hash = "${" + l.Variable + "}"
+		}
+	}
+	return spec
 }
 
 func flatten(prefix string, tree map[string]json.RawMessage, into map[string]string) {

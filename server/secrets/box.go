@@ -14,6 +14,8 @@ import (
 // to the object that contains it.
 type Keyring interface {
 	Seal(plain, aad []byte) []byte
+	// SealStable gives equal results for equal inputs.
+	SealStable(plain, aad []byte) []byte
 	Open(sealed, aad []byte) ([]byte, error)
 	// Digest returns a keyed digest: equal digests mean equal contents.
 	Digest(plain []byte) string

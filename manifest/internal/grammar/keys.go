@@ -34,12 +34,12 @@ var TopLevel = sync.OnceValue(func() Rule {
 		"jobs":        mapOf(job()).slipwayOnly(),
 		"alerts":      mapOf(alert()).slipwayOnly(),
 		"volumes":     mapOf(tableOf(Keys{"config": name(), "sync": name(), "renamedFrom": name()})).slipwayOnly(),
-		"updates":     flag().or(tableOf(Keys{"visit": name()})).slipwayOnly(),
+		"updates":     flag().or(tableOf(Keys{"visit": text()})).slipwayOnly(),
 		"balancers":   mapOf(balancer()).v3(),
 		"labels":      mapOf(text()).v3(),
 		"configs": listOf(tableOf(Keys{
-			"id":       text(),
-			"name":     text(),
+			"id":       name(),
+			"name":     name(),
 			"value":    text().encrypted(),
 			"file":     matchingReason("a path in the source", values.Below).slipwayOnly(),
 			"template": flag().slipwayOnly(),
@@ -56,7 +56,7 @@ var TopLevel = sync.OnceValue(func() Rule {
 		}).v3(),
 		"logs": tableOf(Keys{"days": whole(0, 3653),
 			"size": matching("a size from 16Mi to 16Ti, such as 2Gi", values.LogSize)}).slipwayOnly(),
-		"backups": tableOf(Keys{"schedule": text(), "restoreAfter": seconds(120, dayMax)}).slipwayOnly(),
+		"backups": tableOf(Keys{"schedule": name(), "restoreAfter": seconds(120, dayMax)}).slipwayOnly(),
 		"budget":  budget().v3().noEffect(),
 	})
 })
@@ -145,7 +145,7 @@ func budget() Rule {
 		"monthlyCapUsd":         matching("a number above 0", values.Positive),
 		"alertThresholdPercent": whole(1, 100),
 		"atCapAction":           oneOf("alert-only", "block-new-deploys", "auto-shutdown"),
-		"atCapWebhookUrl":       matching("an https URL", values.Webhook),
+		"atCapWebhookUrl":       matching("an https URL", values.Webhook).private(),
 		"pricingAdjustment":     matching("a number above 0, at most 100", values.Adjustment),
 		"neverAutoShutdown":     listOf(name()),
 		"shutdownOrder":         oneOf("largest-cost", "newest"),
@@ -162,6 +162,6 @@ func commandLine() Rule {
 
 // annotations are `key=value` or maps in a list, or a map.
 func annotations() Rule {
-	pair := matching("key=value", func(s string) bool { return strings.Contains(s, "=") })
+	pair := matching("key=value", func(s string) bool { return strings.Contains(s, "=") }).private()
 	return listOf(pair.or(mapOf(text()))).or(mapOf(text()))
 }

@@ -59,7 +59,7 @@ func targets() Rule {
 			"dimensions": mapOf(text()),
 		})).noEffect(),
 		"external": listOf(tableOf(Keys{
-			"name":         name(),
+			"name":         text(),
 			"matchLabels":  mapOf(text()),
 			"averageValue": matching("a number", number),
 			"value": matching("a number", number).
@@ -69,8 +69,7 @@ func targets() Rule {
 }
 
 func autoscale() Rule {
-	prometheus := matching("a URL such as http://prometheus:9090", values.HTTPURL)
-	prometheus.public = false // it may contain a password
+	prometheus := matching("a URL such as http://prometheus:9090", values.HTTPURL).private() // it may contain a password
 	share := matching("a number above 0, at most 100", values.Adjustment)
 	share.text = false
 	threshold := share.or(tableOf(Keys{"threshold": share, "metricName": text().instead(measured),

@@ -73,7 +73,7 @@ func runKeys() Keys {
 		}).v3(),
 		"imagePullSecrets": listOf(tableOf(Keys{
 			"registry":    name(),
-			"username":    name(),
+			"username":    text(),
 			"password":    name().masked(),
 			"passwordEnv": name(),
 		})).v3(),
@@ -103,7 +103,7 @@ func networkKeys() Keys {
 		"redirects": redirects().slipwayOnly(),
 		"http":      httpKeys().slipwayOnly(),
 		"metrics": tableOf(Keys{"port": portNumber,
-			"path": matchingReason("a path such as /metrics", values.URLPath)}).slipwayOnly(),
+			"path": matchingReason("a path such as /metrics", values.URLPath).private()}).slipwayOnly(),
 		"internal":            flag().protective(),
 		"internalAndExternal": flag().v2(),
 		"internalRouter":      flag().v3().noEffect().protective(),
@@ -156,7 +156,7 @@ func probeKeys() Keys {
 		})
 		return tableOf(more)
 	}
-	path := matchingReason("a path such as /health", values.URLPath)
+	path := matchingReason("a path such as /health", values.URLPath).private()
 	return Keys{
 		"health": path.or(tableOf(Keys{
 			"path":     path,
@@ -403,13 +403,13 @@ func httpKeys() Rule {
 		"concurrency": concurrency,
 		"cors": tableOf(Keys{"origins": names, "methods": names, "headers": names, "expose": names,
 			"credentials": flag(), "maxAge": seconds(0, dayMax)}),
-		"errors": mapOf(name()),
-		"forwardAuth": name().or(tableOf(Keys{"url": name(), "headers": names, "timeout": seconds(1, 60)})).
+		"errors": mapOf(text()),
+		"forwardAuth": text().or(tableOf(Keys{"url": text(), "headers": names, "timeout": seconds(1, 60)})).
 			protective(),
-		"headers": mapOf(name()),
+		"headers": mapOf(text()),
 		"hsts": flag().or(tableOf(Keys{"maxAge": seconds(0, 730*dayMax), "subdomains": flag(),
 			"preload": flag()})),
-		"open":        names.protective(),
+		"open":        text().or(listOf(text())).protective(),
 		"stripPrefix": flag(),
 		"log": matching("combined or json", func(s string) bool {
 			return slices.Contains([]string{"combined", "json"}, strings.ToLower(s))

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/api/pattern"
 	"slipway/manifest/internal/tree"
 	"slipway/manifest/values"
 )
@@ -172,6 +173,7 @@ func (r Rule) masked() Rule                { r.mask = true; return r }
 func (r Rule) protective() Rule            { r.protects = true; return r }
 func (r Rule) encrypted() Rule             { r.secret = true; return r }
 func (r Rule) ignoreKind(k tree.Kind) Rule { r.Ignored = k; return r }
+func (r Rule) private() Rule               { r.public = false; return r }
 func (r Rule) orZero() Rule                { r.blank = true; return r }
 
 // called sets the name in Convox's message about a wrong type.
@@ -232,11 +234,7 @@ func (c *checker) check(n *tree.Node, r Rule) {
 	}
 	c.note(n, r)
 	n.Hidden = n.Hidden || r.mask
-	if public := r.public && !strings.HasSuffix(n.Path, "Password"); n.Vars && r.text && !r.secret &&
-		!public && n.Kind == tree.Scalar {
-		c.Warn(n,
-			"%s: holds a value of the environment and is stored unencrypted; only environment and command are encrypted", n.Path)
-	}
+	n.Public = r.isPublic(n)
 	switch {
 	case r.Free:
 	case n.Kind == tree.Scalar && r.Scalar != nil:
@@ -258,6 +256,15 @@ func (c *checker) check(n *tree.Node, r Rule) {
 	default:
 		c.Problem(n, "%s must be %s, got %s", n.Path, r.What, n.Kind).Hint(asPair(n, r))
 	}
+}
+
+// secretOption matches the paths of a resource's options that can hold a password.
+var secretOption = pattern.New(`(?i)^resources\..*\.options\..*(password|secret|token|url)$`)
+
+// isPublic reports whether the value of a scalar is public by its use: a name, a number, or a word of a fixed set. Any
+// other is sealed in a release if it has a variable, and so is everything that no rule describes.
+func (r Rule) isPublic(n *tree.Node) bool {
+	return r.Scalar != nil && (r.public || !r.text) && !r.secret && !r.mask && !secretOption.MatchString(n.Path)
 }
 
 func (c *checker) checkScalar(n *tree.Node, r Rule) {

@@ -40,6 +40,7 @@ type Node struct {
 
 	Gaps      []Gap // its variables without a value
 	Encrypted bool  // it is stored encrypted, so it can hold passwords of the rack
+	Public    bool  // everyone who may see the app sees its value, as they see a domain or a port
 	template  Template
 
 	Items  []*Node

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"slipway/api"
 )
 
 // Value is what a message must not show. Name is that of its variable; "" if it has none.
@@ -25,6 +27,7 @@ var login = regexp.MustCompile(`://[^:/@\s]*:(\S+)@`)
 // Hide replaces the values in a line by the names of their variables, also where they are written as in a URL or in
 // JSON. It hides the password of every URL as well.
 func Hide(text string, values []Value) string {
+	text = api.AsWritten(text)
 	marks := make([]string, len(text)) // what stands for each byte; "" for itself
 	mark := func(from, to int, name string) {
 		for i := from; i < to; i++ {
