@@ -81,6 +81,15 @@ type Channel struct {
 	Failing time.Time `json:"failing,omitzero"`
 }
 
+// StoredChannel is a channel that was just added or changed.
+type StoredChannel struct {
+	Channel
+	// SecretKept means that the webhook still has the secret that it had before. Secret is that secret, if the caller has
+	// given the same URL again.
+	SecretKept bool   `json:"secret_kept,omitempty"`
+	Secret     string `json:"secret,omitempty"`
+}
+
 // ChannelTarget is the secret part of a channel.
 type ChannelTarget struct {
 	URL string `json:"url"`

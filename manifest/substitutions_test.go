@@ -1,4 +1,4 @@
-package manifest
+package manifest_test
 
 import (
 	"encoding/json"
@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"slipway/api"
+	"slipway/manifest"
 	"slipway/manifest/internal/grammar"
 )
 
@@ -83,7 +84,7 @@ func manifestWith(t *testing.T, path []string, text string) string {
 }
 
 // stored returns all that a rack stores of a manifest without encrypting it, and all that it says about it.
-func stored(m *Manifest, all *Substitutions) string {
+func stored(m *manifest.Manifest, all *manifest.Substitutions) string {
 	release := api.Release{Services: slices.Concat(m.Specs(), m.Builds()), Timers: m.Schedules(), Jobs: m.JobSpecs(),
 		Alerts: m.Alerts, Updates: m.Updates, Managed: m.Managed()}
 	doc, _ := json.Marshal(release.WithTexts(func(setting string) string {
@@ -105,12 +106,12 @@ func TestNoKeyKeepsASecretInTheOpen(t *testing.T) {
 		name, loads, seals := strings.Join(path, "."), false, false
 		for _, shape := range shapes {
 			text := manifestWith(t, path, shape)
-			all := Substituted(text, env)
+			all := manifest.Substituted(text, env)
 			if len(all.Public) > 0 {
 				break
 			}
 			var said string
-			if m, err := Load(text, Options{Env: env}); err != nil {
+			if m, err := manifest.Load(text, manifest.Options{Env: env}); err != nil {
 				said = err.Error()
 			} else {
 				said, loads = stored(m, &all), true
@@ -123,7 +124,7 @@ func TestNoKeyKeepsASecretInTheOpen(t *testing.T) {
 			private++
 		}
 		if seals && !loads && !slices.Contains(neverValid, name) {
-			_, err := Load(manifestWith(t, path, shapes[0]), Options{Env: env})
+			_, err := manifest.Load(manifestWith(t, path, shapes[0]), manifest.Options{Env: env})
 			t.Errorf("%s was not tried, because no manifest with it is valid; add its neighbours: %v", name, err)
 		}
 	}
@@ -150,7 +151,7 @@ services:
     scale:
       count: 1-3
       keda: {triggers: [{type: prometheus, metadata: {query: 'up{key="${KEY}"}', threshold: "1"}}]}`
-	all := Substituted(text, env)
+	all := manifest.Substituted(text, env)
 	got := stored(load(t, text, env), &all)
 	for _, want := range []string{`"shop.example.org"`, `"number":8080`, `/up?pin=${PIN}`, `"answer":"420"`,
 		`"stage":"production"`, `"https://sso.example.org/…"`, `up{key=\"${KEY}\"}`} {
@@ -167,7 +168,7 @@ func TestAPullPasswordInTheManifestRefusesNewBuilds(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "passwordEnv") || strings.Contains(err.Error(), planted) {
 		t.Errorf("the error is %v", err)
 	}
-	if got := Substituted(text, nil).Passwords; !slices.Equal(got, []string{planted}) {
+	if got := manifest.Substituted(text, nil).Passwords; !slices.Equal(got, []string{planted}) {
 		t.Errorf("the passwords to hide in older releases are %q", got)
 	}
 }

@@ -21,6 +21,10 @@ type NewChannel struct {
 	Target api.ChannelTarget
 	// Deployments asks for a message at the end of each deployment.
 	Deployments bool
+	// OnlyNew refuses a name that exists. Edit needs one, and keeps the URL and the CA if Target has none.
+	OnlyNew, Edit bool
+	// KeepSecret uses the secret in Target only if the channel has none yet for the same host.
+	KeepSecret bool
 }
 
 // NewWebhookSecret returns a random api.ChannelTarget.Secret. A webhook needs one, and the other kinds ignore it.
@@ -31,10 +35,10 @@ func NewWebhookSecret() string {
 }
 
 // PutChannel adds a channel. It replaces the one with the same name, whose waiting messages go to the new target.
-func (c *Client) PutChannel(ctx context.Context, n NewChannel) (api.Channel, error) {
-	return one[api.Channel](c.rpc.PutChannel(ctx, &pb.PutChannelRequest{
+func (c *Client) PutChannel(ctx context.Context, n NewChannel) (api.StoredChannel, error) {
+	return one[api.StoredChannel](c.rpc.PutChannel(ctx, &pb.PutChannelRequest{
 		App: string(n.App), Team: string(n.Team), Name: n.Name, Target: pb.Marshal(n.Target), Deployments: n.Deployments,
-		RequestId: requestID(),
+		OnlyNew: n.OnlyNew, Edit: n.Edit, KeepSecret: n.KeepSecret, RequestId: requestID(),
 	}))
 }
 

@@ -13,17 +13,32 @@ func (c *Client) Drains(ctx context.Context) ([]api.Drain, error) {
 }
 
 // PutDrain sends the logs of an app to a target, or those of all apps if app is "". It replaces the log drain with the
-// same name. If the name is "", the rack chooses one.
+// same name, which keeps its app, and at the same host its headers. If the name is "", the rack chooses one.
 func (c *Client) PutDrain(ctx context.Context, name string, app api.AppName, t api.DrainTarget) (api.Drain, error) {
-	return one[api.Drain](c.rpc.PutDrain(ctx, &pb.PutDrainRequest{
-		Name: name, App: string(app), Target: pb.Marshal(t), RequestId: requestID(),
-	}))
+	return c.StoreDrain(ctx, DrainChange{Name: name, App: app, Target: t})
 }
 
 // PutRackDrain is like PutDrain for all apps, and also sends what the servers, agents and routers of the rack log.
 func (c *Client) PutRackDrain(ctx context.Context, name string, t api.DrainTarget) (api.Drain, error) {
-	return one[api.Drain](c.rpc.PutDrain(ctx,
-		&pb.PutDrainRequest{Name: name, Target: pb.Marshal(t), Rack: true, RequestId: requestID()}))
+	return c.StoreDrain(ctx, DrainChange{Name: name, Target: t, Rack: true})
+}
+
+// DrainChange describes a log drain to add or to edit.
+type DrainChange struct {
+	Name   string
+	App    api.AppName // "" for all apps
+	Target api.DrainTarget
+	Rack   bool // as in api.Drain
+	// OnlyNew refuses a name that exists. Edit needs one, may change its App, and keeps what Target leaves out.
+	OnlyNew, Edit bool
+}
+
+// StoreDrain adds or edits a log drain.
+func (c *Client) StoreDrain(ctx context.Context, d DrainChange) (api.Drain, error) {
+	return one[api.Drain](c.rpc.PutDrain(ctx, &pb.PutDrainRequest{
+		Name: d.Name, App: string(d.App), Target: pb.Marshal(d.Target), Rack: d.Rack, OnlyNew: d.OnlyNew, Edit: d.Edit,
+		RequestId: requestID(),
+	}))
 }
 
 // RemoveDrain removes a log drain.

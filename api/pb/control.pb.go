@@ -6842,7 +6842,9 @@ type PutDrainRequest struct {
 	App           string                 `protobuf:"bytes,2,opt,name=app,proto3" json:"app,omitempty"`       // "" for all apps
 	Target        []byte                 `protobuf:"bytes,3,opt,name=target,proto3" json:"target,omitempty"` // api.DrainTarget
 	RequestId     string                 `protobuf:"bytes,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	Rack          bool                   `protobuf:"varint,5,opt,name=rack,proto3" json:"rack,omitempty"` // also the lines of servers, agents and routers
+	Rack          bool                   `protobuf:"varint,5,opt,name=rack,proto3" json:"rack,omitempty"`                      // also the lines of servers, agents and routers
+	OnlyNew       bool                   `protobuf:"varint,6,opt,name=only_new,json=onlyNew,proto3" json:"only_new,omitempty"` // refuse a name that exists
+	Edit          bool                   `protobuf:"varint,7,opt,name=edit,proto3" json:"edit,omitempty"`                      // change the drain with this name: its app may change, and what the target leaves out stays
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6912,6 +6914,20 @@ func (x *PutDrainRequest) GetRack() bool {
 	return false
 }
 
+func (x *PutDrainRequest) GetOnlyNew() bool {
+	if x != nil {
+		return x.OnlyNew
+	}
+	return false
+}
+
+func (x *PutDrainRequest) GetEdit() bool {
+	if x != nil {
+		return x.Edit
+	}
+	return false
+}
+
 type DrainRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -6971,7 +6987,10 @@ type PutChannelRequest struct {
 	Target        []byte                 `protobuf:"bytes,3,opt,name=target,proto3" json:"target,omitempty"` // api.ChannelTarget
 	Deployments   bool                   `protobuf:"varint,4,opt,name=deployments,proto3" json:"deployments,omitempty"`
 	RequestId     string                 `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	Team          string                 `protobuf:"bytes,6,opt,name=team,proto3" json:"team,omitempty"` // instead of an app
+	Team          string                 `protobuf:"bytes,6,opt,name=team,proto3" json:"team,omitempty"`                                // instead of an app
+	OnlyNew       bool                   `protobuf:"varint,7,opt,name=only_new,json=onlyNew,proto3" json:"only_new,omitempty"`          // refuse a name that exists
+	Edit          bool                   `protobuf:"varint,8,opt,name=edit,proto3" json:"edit,omitempty"`                               // change the channel with this name: an empty URL or CA in the target stays as it is
+	KeepSecret    bool                   `protobuf:"varint,9,opt,name=keep_secret,json=keepSecret,proto3" json:"keep_secret,omitempty"` // use the target's secret only if the channel has none for the same host
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7046,6 +7065,27 @@ func (x *PutChannelRequest) GetTeam() string {
 		return x.Team
 	}
 	return ""
+}
+
+func (x *PutChannelRequest) GetOnlyNew() bool {
+	if x != nil {
+		return x.OnlyNew
+	}
+	return false
+}
+
+func (x *PutChannelRequest) GetEdit() bool {
+	if x != nil {
+		return x.Edit
+	}
+	return false
+}
+
+func (x *PutChannelRequest) GetKeepSecret() bool {
+	if x != nil {
+		return x.KeepSecret
+	}
+	return false
 }
 
 type ChannelRequest struct {
@@ -10166,18 +10206,20 @@ const file_control_proto_rawDesc = "" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\tR\trequestId\"\x13\n" +
-	"\x11ListDrainsRequest\"\x82\x01\n" +
+	"\x11ListDrainsRequest\"\xb1\x01\n" +
 	"\x0fPutDrainRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03app\x18\x02 \x01(\tR\x03app\x12\x16\n" +
 	"\x06target\x18\x03 \x01(\fR\x06target\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x04 \x01(\tR\trequestId\x12\x12\n" +
-	"\x04rack\x18\x05 \x01(\bR\x04rack\"A\n" +
+	"\x04rack\x18\x05 \x01(\bR\x04rack\x12\x19\n" +
+	"\bonly_new\x18\x06 \x01(\bR\aonlyNew\x12\x12\n" +
+	"\x04edit\x18\a \x01(\bR\x04edit\"A\n" +
 	"\fDrainRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x02 \x01(\tR\trequestId\"\xa6\x01\n" +
+	"request_id\x18\x02 \x01(\tR\trequestId\"\xf6\x01\n" +
 	"\x11PutChannelRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
@@ -10185,7 +10227,11 @@ const file_control_proto_rawDesc = "" +
 	"\vdeployments\x18\x04 \x01(\bR\vdeployments\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x05 \x01(\tR\trequestId\x12\x12\n" +
-	"\x04team\x18\x06 \x01(\tR\x04team\"i\n" +
+	"\x04team\x18\x06 \x01(\tR\x04team\x12\x19\n" +
+	"\bonly_new\x18\a \x01(\bR\aonlyNew\x12\x12\n" +
+	"\x04edit\x18\b \x01(\bR\x04edit\x12\x1f\n" +
+	"\vkeep_secret\x18\t \x01(\bR\n" +
+	"keepSecret\"i\n" +
 	"\x0eChannelRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1d\n" +

@@ -306,6 +306,9 @@ func (o observer) Watch(ctx context.Context, a *api.Assignment, _ string, starte
 	last, lastReason := api.HealthUnknown, ""
 	for n := 0; ctx.Err() == nil; n++ {
 		r := api.ProbeResult{Kind: health.KindHealth, Target: "GET /", At: time.Now(), Error: b.answer(time.Since(started))}
+		if path := o.m.rack.probeTarget; path != nil {
+			r.Target = "GET " + path(a)
+		}
 		if _, sick := o.m.sick.Load(a.Process); sick {
 			r.Error = "answered 500 Internal Server Error"
 		}

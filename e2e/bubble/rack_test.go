@@ -58,6 +58,8 @@ type rack struct {
 	ledger    *ledger // runs the programs of all images, unless it is nil
 	// buildImage makes the image of a service for the simulated builder, unless it is nil.
 	buildImage func(api.AppName, api.ServiceSpec) (api.Image, error)
+	// probeTarget returns the path that a health check names in its results, unless it is nil.
+	probeTarget func(*api.Assignment) string
 	// buildAll replaces the simulated builder, unless it is nil.
 	buildAll func(*api.Assignment, func([]api.Pull)) (map[api.ServiceName]api.Image, error)
 }

@@ -338,7 +338,7 @@ var (
 // Alerts.
 var (
 	ListChannels   = one[pb.AppRequest, api.Channels]("ListChannels", deployAll, reads)
-	PutChannel     = one[pb.PutChannelRequest, api.Channel]("PutChannel", anyOwner, setting)
+	PutChannel     = one[pb.PutChannelRequest, api.StoredChannel]("PutChannel", anyOwner, setting)
 	RemoveChannel  = done[pb.ChannelRequest]("RemoveChannel", anyOwner, setting)
 	TestChannel    = done[pb.ChannelRequest]("TestChannel", anyOwner, probes)
 	Silence        = one[pb.SilenceRequest, api.Silence]("Silence", appOrRack, setting)

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"slices"
 	"strings"
 
 	"slipway/api"
@@ -49,33 +50,61 @@ func askAddChannel(l *call) (*form, error) {
 	}
 	return &form{
 		Title: "Add an alert channel", Label: "Add channel", Back: Path + "alerts", Tab: "alerts",
-		Says: "The channel gets one message when a trouble has lasted for a minute, and another when it is resolved. If a " +
-			"channel with the same name exists, it is replaced.",
-		Fields: []field{
+		Says: "The channel gets one message when a trouble has lasted for a minute, and another when it is resolved.",
+		Fields: append([]field{
 			{Name: "url", Label: "URL", Required: true,
 				Help: "The URL of a webhook, chat or paging service. For email, use " +
 					"smtp://USER:PASSWORD@HOST?from=ADDRESS&to=ADDRESS. The URL will not be shown again."},
-			{Name: "kind", Label: "Type", Kind: "select",
-				Options: append([]option{{"", "Detect from the URL"}}, options(api.ChannelKinds()...)...)},
 			about,
 			{Name: "name", Label: "Name", Help: "Leave empty to name the channel after its type."},
-			{Name: "deployments", Label: "Also send a message when a deployment finishes", Kind: "checkbox"},
-		},
+		}, channelFields(&api.Channel{})...),
 		Command: "slipway rack alerts add URL",
 		do: func() (outcome, error) {
-			key := sha256.Sum256([]byte(l.conn.secret + l.conn.form)) // the same if the form is sent again
-			target := api.ChannelTarget{URL: l.field("url"), Kind: api.ChannelKind(l.field("kind")),
-				Secret: "whsec_" + base64.StdEncoding.EncodeToString(key[:])}
-			c, err := l.rack.PutChannel(l, client.NewChannel{ChannelKey: l.channelKey(), Target: target,
-				Deployments: l.checked("deployments")})
-			o := outcome{Says: fmt.Sprintf("Added channel %s. Send a test message to check that it works.", c.Name)}
-			if c.Kind == api.ChannelWebhook {
-				o.Title, o.Values = "Channel "+c.Name, []secret{{"Secret", target.Secret}}
-				o.Says += " Requests are signed with this secret. Copy it now, because it will not be shown again."
-			}
-			return o, err
+			return l.storeChannel("Added", client.NewChannel{ChannelKey: l.channelKey(), OnlyNew: true})
 		},
 	}, err
+}
+
+func askEditChannel(l *call) (*form, error) {
+	f, c, err := l.channelForm("Edit")
+	if err != nil {
+		return nil, err
+	}
+	f.Label, f.Command, f.Basis = "Save", "", basis(c.Kind, c.To, c.Created, c.Deployments)
+	f.Says = fmt.Sprintf("Alerts for %s are sent to %s.", cmp.Or(c.Owner(), "the rack and all apps"), c.To)
+	f.Fields = append([]field{{Name: "url", Label: "New URL",
+		Help: "Leave empty to keep the URL. A webhook keeps its secret, unless you change the URL's host."}},
+		channelFields(c)...)
+	f.do = func() (outcome, error) {
+		return l.storeChannel("Saved", client.NewChannel{ChannelKey: c.ChannelKey, Edit: true, KeepSecret: true})
+	}
+	return f, nil
+}
+
+// channelFields returns the fields for what a channel gets, and in which form.
+func channelFields(c *api.Channel) []field {
+	kind := field{Name: "kind", Label: "Type", Kind: "select", Value: string(c.Kind),
+		Options: options(api.ChannelKinds()...)}
+	if c.Kind == "" {
+		kind.Options = slices.Insert(kind.Options, 0, option{"", "Detect from the URL"})
+	}
+	return []field{kind, {Name: "deployments", Label: "Also send a message when a deployment finishes", Kind: "checkbox",
+		Value: ticked(c.Deployments)}}
+}
+
+// storeChannel completes a channel with the fields of the form, and stores it. verb says what has happened then.
+func (l *call) storeChannel(verb string, n client.NewChannel) (outcome, error) {
+	key := sha256.Sum256([]byte(l.conn.secret + l.conn.form)) // the same if the form is sent again
+	n.Target = api.ChannelTarget{URL: l.field("url"), Kind: api.ChannelKind(l.field("kind")),
+		Secret: "whsec_" + base64.StdEncoding.EncodeToString(key[:])}
+	n.Deployments = l.checked("deployments")
+	c, err := l.rack.PutChannel(l, n)
+	o := outcome{Says: fmt.Sprintf("%s channel %s. Send a test message to check that it works.", verb, c.Name)}
+	if c.Kind == api.ChannelWebhook && !c.SecretKept {
+		o.Title, o.Values = "Channel "+c.Name, []secret{{"Secret", n.Target.Secret}}
+		o.Says += " Requests are signed with this secret. Copy it now, because it will not be shown again."
+	}
+	return o, err
 }
 
 func (l *call) channelKey() api.ChannelKey {

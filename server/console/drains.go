@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"slipway/api"
+	"slipway/api/client"
 )
 
 // drainsPage is the data of the page with the log drains.
@@ -31,35 +32,70 @@ func showDrains(l *call) (*page, error) {
 func askAddDrain(l *call) (*form, error) {
 	return &form{
 		Title: "Add a log drain", Label: "Add log drain", Back: Path + "drains", Tab: "drains",
-		Says: "A log drain forwards your apps' logs from every node to an external service. If a log drain with the same " +
-			"name exists, it is replaced.",
-		Fields: []field{
+		Says: "A log drain forwards your apps' logs from every node to an external service.",
+		Fields: append([]field{
 			{Name: "url", Label: "URL", Required: true, Hint: "syslog+tls://logs.example.com:6514",
 				Help: "A syslog URL, or an HTTPS URL for JSON, Loki, Datadog, Elasticsearch or OTLP."},
 			{Name: "name", Label: "Name", Help: "Leave empty to name the log drain after the URL's host."},
-			{Name: "app", Label: "Only this app", Help: "Leave empty to forward the logs of all apps."},
-			{Name: "headers", Label: "HTTP headers", Kind: "area",
-				Help: "One per line, as Name: value. Headers will not be shown again."},
-			{Name: "rack", Label: "Also forward the rack's own logs (servers, agents and routers)", Kind: "checkbox"},
-		},
+		}, drainFields(&api.Drain{}, "Headers will not be shown again.")...),
 		Command: "slipway rack drains add URL",
 		do: func() (outcome, error) {
-			headers, err := pairs(l.text("headers"), ":")
-			d, target := api.Drain{}, api.DrainTarget{URL: l.field("url"), Headers: headers}
-			switch app := api.AppName(l.field("app")); {
-			case err != nil:
-				err = fmt.Errorf("the headers are not valid: %w", err)
-			case l.checked("rack") && app != "":
-				err = api.Errorf(api.CodeInvalid,
-					"a log drain for one app cannot include the rack's own logs; clear either the app or the checkbox")
-			case l.checked("rack"):
-				d, err = l.rack.PutRackDrain(l, l.field("name"), target)
-			default:
-				d, err = l.rack.PutDrain(l, l.field("name"), app, target)
-			}
+			d, err := l.storeDrain(client.DrainChange{Name: l.field("name"), OnlyNew: true})
 			return said(fmt.Sprintf("Added log drain %s.", d.Name), err)
 		},
 	}, nil
+}
+
+func askEditDrain(l *call) (*form, error) {
+	d, err := l.namedDrain()
+	if err != nil {
+		return nil, err
+	}
+	const headers = "Headers that you leave out stay as they are, and an empty value removes one. If you change the " +
+		"URL's host, enter them again."
+	return &form{
+		Title: "Edit log drain " + d.Name, Label: "Save", Back: Path + "drains", Tab: "drains",
+		Says: fmt.Sprintf("Logs are sent to %s.", d.URL), Basis: basis(d.URL, d.App, d.Rack, d.Created),
+		Fields: append([]field{{Name: "url", Label: "New URL", Help: "Leave empty to keep the URL."}},
+			drainFields(d, headers)...),
+		do: func() (outcome, error) {
+			_, err := l.storeDrain(client.DrainChange{Name: d.Name, Edit: true})
+			return said(fmt.Sprintf("Saved log drain %s.", d.Name), err)
+		},
+	}, nil
+}
+
+// drainFields returns the fields for what a log drain sends, and for its headers.
+func drainFields(d *api.Drain, aboutHeaders string) []field {
+	return []field{
+		{Name: "app", Label: "Only this app", Value: string(d.App), Stored: d.Name != "",
+			Help: "Leave empty to forward the logs of all apps."},
+		{Name: "headers", Label: "HTTP headers", Kind: "area", Help: "One per line, as Name: value. " + aboutHeaders},
+		{Name: "rack", Label: "Also forward the rack's own logs (servers, agents and routers)", Kind: "checkbox",
+			Value: ticked(d.Rack)},
+	}
+}
+
+// storeDrain completes a change with the fields of the form, and makes it.
+func (l *call) storeDrain(change client.DrainChange) (api.Drain, error) {
+	headers, err := pairs(l.text("headers"), ":")
+	if err != nil {
+		return api.Drain{}, fmt.Errorf("the headers are not valid: %w", err)
+	}
+	change.App, change.Rack = api.AppName(l.field("app")), l.checked("rack")
+	if change.Rack && change.App != "" {
+		return api.Drain{}, api.Errorf(api.CodeInvalid,
+			"a log drain for one app cannot include the rack's own logs; clear either the app or the checkbox")
+	}
+	change.Target = api.DrainTarget{URL: l.field("url"), Headers: headers}
+	return l.rack.StoreDrain(l, change)
+}
+
+// namedDrain returns the log drain that the address of a form names.
+func (l *call) namedDrain() (*api.Drain, error) {
+	all, err1 := l.rack.Drains(l)
+	d, err2 := find(all, "log drain", l.query("name"), func(d *api.Drain) string { return d.Name })
+	return d, firstError(err1, err2)
 }
 
 func askTestDrain(l *call) (*form, error) {
@@ -85,9 +121,8 @@ func askTestDrain(l *call) (*form, error) {
 }
 
 func askRemoveDrain(l *call) (*form, error) {
-	all, err1 := l.rack.Drains(l)
-	d, err2 := find(all, "log drain", l.query("name"), func(d *api.Drain) string { return d.Name })
-	if err := firstError(err1, err2); err != nil {
+	d, err := l.namedDrain()
+	if err != nil {
 		return nil, err
 	}
 	return &form{

@@ -61,6 +61,7 @@ var samples = map[string]string{
 	"certificates/renew": "id=shop.example.com", "certificates/remove": "id=imported-1",
 	"drains/add": " url=https://logs.example.com", "drains/test": "name=loki", "drains/remove": "name=loki",
 	"alerts/add": " app=shop&url=https://hooks.example.com", "alerts/test": "app=shop&name=slack",
+	"drains/edit": "name=loki", "alerts/edit": "app=shop&name=slack",
 	"alerts/remove": "app=shop&name=slack", "alerts/silence": " app=shop&for=1h", "alerts/end-silence": "app=shop&trouble=backup",
 	"apps/{app}/git/connect": " repository=acme/shop", "apps/{app}/git/now": " branch=main",
 	"apps/{app}/git/previews": " max=3", "apps/{app}/git/approve": "pull=7",

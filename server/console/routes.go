@@ -183,12 +183,14 @@ func actions() map[string]action {
 		"certificates/remove":    admin(askRemoveCertificate),
 
 		"alerts/add":         deployer(askAddChannel), // of the rack: admins
+		"alerts/edit":        deployer(askEditChannel),
 		"alerts/test":        deployer(askTestChannel),
 		"alerts/remove":      deployer(askRemoveChannel),
 		"alerts/silence":     deployer(askSilence),
 		"alerts/end-silence": deployer(askEndSilence),
 
 		"drains/add":    admin(askAddDrain),
+		"drains/edit":   admin(askEditDrain),
 		"drains/test":   admin(askTestDrain),
 		"drains/remove": admin(askRemoveDrain),
 

@@ -51,16 +51,24 @@ func (s *Server) readFor(ctx context.Context, app string) (*state.View, error) {
 }
 
 // PutChannel stores a channel. It sends nothing.
-func (s *Server) PutChannel(ctx context.Context, r *pb.PutChannelRequest) (*api.Channel, error) {
+func (s *Server) PutChannel(ctx context.Context, r *pb.PutChannelRequest) (*api.StoredChannel, error) {
 	v, err := s.readFor(ctx, r.GetApp())
 	if err != nil {
 		return nil, err
 	}
-	record, err := s.newChannel(ctx, v, r)
+	req := s.request(ctx, r.GetRequestId())
+	change, err := s.channelToStore(ctx, v, r, req)
 	if err != nil {
 		return nil, err
 	}
-	res, err := s.propose(ctx, s.request(ctx, r.GetRequestId()), "channel", state.PutChannel{Channel: record})
+	record, err := s.newChannel(ctx, v, r, change.target)
+	if err != nil {
+		return nil, err
+	}
+	if old, ok := v.Channel(record.ChannelKey); ok && r.GetEdit() && change.sameURL {
+		record.Trusted = old.Trusted // a URL that a deployer has chosen does not become that of an admin
+	}
+	res, err := s.propose(ctx, req, "channel", state.PutChannel{Channel: record})
 	if err != nil {
 		return nil, err
 	}
@@ -68,15 +76,17 @@ func (s *Server) PutChannel(ctx context.Context, r *pb.PutChannelRequest) (*api.
 	if stored, ok := s.cfg.Store.View().Channel(record.ChannelKey); ok {
 		record = *stored
 	}
-	return document(record.Channel, nil)
+	out := api.StoredChannel{Channel: record.Channel, SecretKept: change.secretKept && record.Kind == api.ChannelWebhook}
+	if out.SecretKept && change.sameURL && !r.GetEdit() { // a script that repeats itself reads the same answer
+		out.Secret = change.target.Secret
+	}
+	return &out, nil
 }
 
 // newChannel checks what the caller says about a channel, and returns its record.
-func (s *Server) newChannel(ctx context.Context, v *state.View, r *pb.PutChannelRequest) (c state.Channel, err error) {
-	target, err := pb.Unmarshal[api.ChannelTarget](r.GetTarget())
-	if err != nil {
-		return c, err
-	}
+func (s *Server) newChannel(
+	ctx context.Context, v *state.View, r *pb.PutChannelRequest, target api.ChannelTarget,
+) (c state.Channel, err error) {
 	to, err := channels.Parse(target)
 	if err != nil {
 		return c, err

@@ -336,9 +336,7 @@ func (s *Server) putFileChannel(ctx context.Context, key string, want rackfile.C
 	}
 	c, err := s.newChannel(ctx, v, &pb.PutChannelRequest{
 		App: string(k.App), Team: string(k.Team), Name: k.Name, Deployments: want.Deployments,
-		Target: pb.Marshal(api.ChannelTarget{URL: string(want.URL), Kind: want.Kind, Secret: string(want.Secret),
-			Roots: want.CA}),
-	})
+	}, api.ChannelTarget{URL: string(want.URL), Kind: want.Kind, Secret: string(want.Secret), Roots: want.CA})
 	if err != nil {
 		return err
 	}

@@ -86,7 +86,7 @@ func (s CLI) addChannelCommand() *cobra.Command {
 			"the URL out of your shell history, pass - and provide the URL on standard\n" +
 			"input.\n\n" +
 			"If a channel with the same name exists, it is replaced, and its queued messages\n" +
-			"go to the new URL.",
+			"go to the new URL. At the same host, a webhook keeps its secret.",
 		Example: "  slipway rack alerts add - --deployments -a shop < url\n" +
 			"  slipway rack alerts add https://ntfy.example.com/rack --kind ntfy\n" +
 			"  slipway rack alerts add https://watch.example.com/ping/rack --kind heartbeat",
@@ -109,21 +109,18 @@ func (s CLI) addChannelCommand() *cobra.Command {
 }
 
 func (s CLI) addChannel(ctx context.Context, c shell.Call, target api.ChannelTarget, f channelFlags) error {
-	var added struct {
-		api.Channel
-		Secret string `json:"secret,omitempty"`
-	}
+	var added api.StoredChannel
 	err := s.Step("Adding channel", func() (_ string, err error) {
-		added.Channel, err = c.Rack.PutChannel(ctx, client.NewChannel{
+		added, err = c.Rack.PutChannel(ctx, client.NewChannel{
 			ChannelKey: api.ChannelKey{App: api.AppName(s.AppFlag), Name: f.name, Team: api.TeamName(f.team)},
-			Target:     target, Deployments: f.deployments,
+			Target:     target, Deployments: f.deployments, KeepSecret: f.secretFile == "",
 		})
 		return fmt.Sprintf("%s (%s at %s)", added.Name, added.Kind, shell.OneLine(added.To)), err
 	})
 	if err != nil {
 		return err
 	}
-	if added.Kind == api.ChannelWebhook && f.secretFile == "" {
+	if added.Kind == api.ChannelWebhook && f.secretFile == "" && !added.SecretKept {
 		added.Secret = target.Secret
 	}
 	s.Say("Nothing was sent yet. Try it: %s", added.Command("test"))

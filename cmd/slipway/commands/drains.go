@@ -71,7 +71,8 @@ func (s CLI) addDrainCommand() *cobra.Command {
 			"contains a password, pass - and provide the URL on standard input. If you pass\n" +
 			"--header without a value, the value is also read from standard input.\n\n" +
 			"If a log drain with the same name exists, it is replaced, and the new drain\n" +
-			"continues where the old one left off.",
+			"continues where the old one left off. It must be for the same app. At the same\n" +
+			"host it keeps its headers; to remove one, pass --header \"Name:\".",
 		Example: "  slipway rack drains add syslog+tls://logs.example.com:6514 -a shop\n" +
 			"  slipway rack drains add https://http-intake.logs.datadoghq.com/api/v2/logs --header DD-API-KEY < key\n" +
 			"  slipway rack drains add https://loki.example.com/loki/api/v1/push --name loki",
