@@ -55,7 +55,6 @@ type TextFunc = func(string) string
 // settings that the rack only passes on. All others, such as names, hosts and numbers, are public by their use.
 func (r Release) WithTexts(f TextFunc) Release {
 	r.Services = ServicesWithTexts(r.Services, f)
-	r.Alerts = editEach(r.Alerts, func(a *Alert) { a.Query, a.Summary = f(a.Query), f(a.Summary) })
 	r.Updates = editCopy(r.Updates, func(u *Updates) { u.Visit = f(u.Visit) })
 	return r
 }

@@ -33,23 +33,25 @@ func scalarPaths(r grammar.Rule, at []string) (all [][]string) {
 
 // neighbours has the keys that a map needs to be valid, by the end of its path.
 var neighbours = map[string]string{
-	"services.*":          `{"port": 3000, "scale": {"count": "1-3"}}`,
-	"resources.*":         `{"type": "postgres"}`,
-	"timers.*":            `{"service": "web", "schedule": "@daily", "command": "true"}`,
-	"jobs.*":              `{"service": "web", "command": "true"}`,
-	"alerts.*":            `{"query": "up == 0"}`,
-	"balancers.*":         `{"service": "web", "ports": {"5000": 3000}}`,
-	"configs.[]":          `{"id": "c"}`,
-	"budget":              `{"monthlyCapUsd": 1}`,
-	"services.*.http":     `{"forwardAuth": "https://sso.example.org/"}`,
-	"services.*.metrics":  `{"port": 3000}`,
-	"*.scale":             `{"count": "1-3"}`,
-	"*.deployment":        `{"canary": 10}`,
-	"metrics.queries.[]":  `{"max": 1}`,
-	"targets.queries.[]":  `{"value": 1}`,
-	"external.[]":         `{"name": "queue", "averageValue": 1}`,
-	"queueDepth":          `{"threshold": 1, "query": "up"}`,
-	"imagePullSecrets.[]": `{"registry": "registry.example.org", "username": "u", "passwordEnv": "OTHER"}`,
+	"services.*":            `{"port": 3000, "scale": {"count": "1-3"}}`,
+	"resources.*":           `{"type": "postgres"}`,
+	"timers.*":              `{"service": "web", "schedule": "@daily", "command": "true"}`,
+	"jobs.*":                `{"service": "web", "command": "true"}`,
+	"alerts.*":              `{"query": "up == 0"}`,
+	"balancers.*":           `{"service": "web", "ports": {"5000": 3000}}`,
+	"configs.[]":            `{"id": "c"}`,
+	"initContainer":         `{"command": "true"}`,
+	"persistentVolumeClaim": `{"id": "v", "mountPath": "/v"}`,
+	"budget":                `{"monthlyCapUsd": 1}`,
+	"services.*.http":       `{"forwardAuth": "https://sso.example.org/"}`,
+	"services.*.metrics":    `{"port": 3000}`,
+	"*.scale":               `{"count": "1-3", "gpu": 1}`,
+	"*.deployment":          `{"canary": 10}`,
+	"metrics.queries.[]":    `{"max": 1}`,
+	"targets.queries.[]":    `{"value": 1}`,
+	"external.[]":           `{"name": "queue", "averageValue": 1}`,
+	"queueDepth":            `{"threshold": 1, "query": "up"}`,
+	"imagePullSecrets.[]":   `{"registry": "registry.example.org", "username": "u", "passwordEnv": "OTHER"}`,
 }
 
 // manifestWith returns a manifest that has a text at a path.
@@ -133,8 +135,9 @@ func TestNoKeyKeepsASecretInTheOpen(t *testing.T) {
 	}
 }
 
-// neverValid are the keys that accept any value in the grammar, and whose readers need a map.
-var neverValid = []string{"services.*.scale.autoscale.custom.[]", "services.*.scale.keda.triggers.[]"}
+// neverValid are the keys whose readers refuse a variable, or need a map.
+var neverValid = []string{"alerts.*.query", "alerts.*.summary",
+	"services.*.scale.autoscale.custom.[]", "services.*.scale.keda.triggers.[]"}
 
 func TestSettingsAreShownAsWritten(t *testing.T) {
 	t.Parallel()

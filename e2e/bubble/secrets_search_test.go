@@ -208,8 +208,8 @@ func (s *searcher) searchHTTP() {
 	}
 }
 
-// mentionsAll fails unless a long text contains all parts.
-func (r *rack) mentionsAll(what, text string, parts ...string) {
+// findsAll fails unless a long text contains all parts.
+func (r *rack) findsAll(what, text string, parts ...string) {
 	r.t.Helper()
 	for _, part := range parts {
 		if !strings.Contains(text, part) {

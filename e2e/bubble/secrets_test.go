@@ -37,8 +37,6 @@ timers:
   tidy: {schedule: '* * * * *', command: [exit, '0'], service: web}
 jobs:
   report: {service: web, command: [print, JOB_TOKEN]}
-alerts:
-  stuck: {query: 'absent(queue{key="${QUERY}"})', for: 0, summary: "stuck at ${SUMMARY}"}
 services:
   web:
     build: {path: ., args: ["ARG=${ARGUMENT}"]}
@@ -60,7 +58,7 @@ services:
 
 func secretiveEnv() map[string]string {
 	env := map[string]string{"HOST": "shop.example.org", "PORT": "3000", "SHARED": planted + "_shared"}
-	for name := range strings.FieldsSeq("LABEL DB_PASSWORD CONFIG QUERY SUMMARY ARGUMENT COMMAND HEALTH LIVENESS " +
+	for name := range strings.FieldsSeq("LABEL DB_PASSWORD CONFIG ARGUMENT COMMAND HEALTH LIVENESS " +
 		"METRICS TARGET WEB_PASSWORD FORWARD OPEN API_TOKEN") {
 		env[name] = planted + "_" + strings.ToLower(name)
 	}
@@ -90,11 +88,11 @@ func TestSecretsAreShownOnlyToThoseWhoMayReadThem(t *testing.T) {
 		defer f.stop()
 		secrets := slices.Concat(r.plantInShop(), r.plantInRack(), []string{planted, "TOPSECRET", "$2a$"})
 		r.plantInSources(f)
-		wait(3 * time.Minute) // for alerts, timers and troubles
+		wait(3 * time.Minute) // for timers and troubles
 		apps := []api.AppName{"shop", "compose", "git", "git-pr-1"}
 
 		viewer := r.search("a viewer", client.NewToken{Name: "vera", Role: api.RoleViewer}, apps, secrets)
-		r.mentionsAll("what the viewer gets", viewer.all.String(), "GET /up?key=${HEALTH}", "stuck at ${SUMMARY}",
+		r.findsAll("what the viewer gets", viewer.all.String(), "GET /up?key=${HEALTH}",
 			"${API_TOKEN}", "${JOB_TOKEN}", "shop.example.org")
 		for _, call := range calls.All() {
 			readable := call.Right == calls.Read || call.Right == calls.Anyone && call.Effect.Reads()
@@ -163,7 +161,7 @@ func (r *rack) getsRealValues(health string) (password string) {
 		sent.Write(pb.Marshal(m.router.table))
 		m.router.mu.Unlock()
 	}
-	r.mentionsAll("what the node gets", sent.String(), `"path":"/up?key=`+health, "/live/PLANTED_liveness", "=PLANTED_metrics",
+	r.findsAll("what the node gets", sent.String(), `"path":"/up?key=`+health, "/live/PLANTED_liveness", "=PLANTED_metrics",
 		`"owner":"PLANTED_label"`, "https://sso.example.org/verify?key=PLANTED_forward", "/hooks/PLANTED_open",
 		`"value":"PLANTED_shared"`)
 	if strings.Contains(sent.String(), "$sealed.") || password == "" {
@@ -274,7 +272,7 @@ services:
 		running := s.processes("older")
 		search := func(name string) {
 			viewer := s.search(name, client.NewToken{Name: name, Role: api.RoleViewer}, []api.AppName{"older"}, []string{planted})
-			s.mentionsAll("what the viewer gets", viewer.all.String(), "GET /up?key=${HEALTH}")
+			s.findsAll("what the viewer gets", viewer.all.String(), "GET /up?key=${HEALTH}")
 		}
 		label := func() string {
 			services, err := s.Services(s.ctx, "older")
@@ -298,6 +296,6 @@ services:
 		}
 		s.node.router.mu.Lock()
 		defer s.node.router.mu.Unlock()
-		s.mentionsAll("the routes", string(pb.Marshal(s.node.router.table)), planted+"_1")
+		s.findsAll("the routes", string(pb.Marshal(s.node.router.table)), planted+"_1")
 	})
 }

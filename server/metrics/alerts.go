@@ -43,7 +43,7 @@ func (e *Engine) AlertSeries(ctx context.Context, app api.AppName, query string)
 	defer cancel()
 	c := &collector{engine: e, ctx: ctx, app: app, own: true}
 	options := promql.NewPrometheusQueryOpts(false, freshMax, nil)
-	q, err := e.promQL.engine.NewInstantQuery(ctx, c, options, e.opened(query), e.cfg.Now())
+	q, err := e.promQL.engine.NewInstantQuery(ctx, c, options, query, e.cfg.Now())
 	answer, err := queryResult(ctx, q, err)
 	if err != nil {
 		return nil, queryError(ctx, err)

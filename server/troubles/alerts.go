@@ -17,7 +17,7 @@ func (s *search) alerts(a *api.App) {
 		}
 		t := api.Trouble{
 			Kind: api.TroubleAlert, App: a.Name, Object: alert.Name, State: "firing", Summary: alert.Summary,
-			Urgent: alert.Urgent, Since: f.Since, Next: []string{command(a.Name, "metrics", "--query", api.AsWritten(alert.Query))},
+			Urgent: alert.Urgent, Since: f.Since, Next: []string{command(a.Name, "metrics", "--query", alert.Query)},
 		}
 		for _, series := range f.Series {
 			t.Evidence = append(t.Evidence, "when the alert started firing, its query returned "+series)
