@@ -29,7 +29,7 @@ type Substitutions struct {
 func Substituted(text string, env map[string]string) (all Substitutions) {
 	report := &tree.Report{}
 	root, _ := tree.Parse(text, env, report)
-	grammar.Check(root, report)
+	grammar.Check(root, "", report)
 	for _, f := range root.Entries() {
 		if !strings.HasPrefix(f.Name, "x-") { // anchors count where they are used
 			f.Value.WithVariables(func(n *tree.Node) { all.add(n, env) })
