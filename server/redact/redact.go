@@ -45,7 +45,9 @@ type Filter struct {
 func New(cfg Config) *Filter {
 	f := &Filter{cfg: cfg, calls: map[string]*calls.Call{}}
 	for _, c := range calls.All() {
-		f.calls[c.Path()] = c
+		if c.Right != calls.Anyone { // those tell nothing of apps
+			f.calls[c.Path()] = c
+		}
 	}
 	return f
 }
@@ -90,7 +92,9 @@ type filteredStream struct {
 // RecvMsg receives a message.
 func (s *filteredStream) RecvMsg(m any) error {
 	err := s.ServerStream.RecvMsg(m)
-	s.first.Do(func() { s.answer.app, _ = calls.AppOf(m.(proto.Message)) })
+	if err == nil {
+		s.first.Do(func() { s.answer.app, _ = calls.AppOf(m.(proto.Message)) })
+	}
 	return err
 }
 
