@@ -1,10 +1,9 @@
 package bubble
 
 import (
-	"encoding/json"
 	"net/http"
 	"net/url"
-	"strings"
+	"regexp"
 	"testing"
 
 	"slipway/api"
@@ -59,11 +58,9 @@ func TestAChannelKeepsItsAppAndItsSecret(t *testing.T) {
 		}
 		const line = "slipway rack alerts add https://chat.test/a --name ops"
 		printed := func() string {
-			out, err := r.tries(line + " -a shop --json")
-			var c api.StoredChannel
+			out, err := r.tries(line + " -a shop")
 			r.must(nil, err)
-			r.must(nil, json.Unmarshal([]byte(out[strings.Index(out, "{"):strings.LastIndex(out, "}")+1]), &c))
-			return c.Secret
+			return regexp.MustCompile(`whsec_\S+`).FindString(out)
 		}
 		first := printed()
 		r.fails(api.CodeConflict, "-a shop")(r.tries(line))

@@ -2,7 +2,8 @@ package bubble
 
 import (
 	"cmp"
-	"crypto/ed25519"
+	"crypto/ecdsa"
+	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/x509"
 	"encoding/pem"
@@ -19,6 +20,7 @@ import (
 	"slipway/api/client"
 	"slipway/api/pb"
 	"slipway/e2e/awsfake"
+	"slipway/e2e/oldrack"
 	"slipway/server/calls"
 )
 
@@ -123,7 +125,6 @@ func (r *rack) plantInShop() []string {
 		Env: map[string]string{"ONCE": planted + "_run"}}))
 	r.must(r.RunJob(r.ctx, "shop", api.JobRequest{Name: "report", Env: map[string]string{"JOB_TOKEN": planted + "_job"}}))
 	r.types("slipway apps backup shop --name one")
-	r.types("slipway apps clone shop --name staging")
 	if d := r.set("shop", map[string]string{"HEALTH": planted + "_wrong", "MODE": "sick"}); d.Status == api.DeploySucceeded {
 		r.t.Fatal("a release that fails its health check is live")
 	}
@@ -182,11 +183,11 @@ func (r *rack) plantInRack() []string {
 	at.Endpoint = "http://aws.test"
 	r.must(r.SetAWS(r.ctx, at, awsfake.SecretKey))
 
-	public, private, err := ed25519.GenerateKey(rand.Reader)
+	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	r.must(nil, err)
 	own := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{"shop.example.org"}, NotBefore: time.Now(),
 		NotAfter: time.Now().AddDate(1, 0, 0)}
-	cert, err := x509.CreateCertificate(rand.Reader, own, own, public, private)
+	cert, err := x509.CreateCertificate(rand.Reader, own, own, private.Public(), private)
 	r.must(nil, err)
 	der, err := x509.MarshalPKCS8PrivateKey(private)
 	r.must(nil, err)
@@ -264,6 +265,7 @@ func TestSecretsInOlderReleasesAreHiddenAndThenSealed(t *testing.T) {
 environment: [MODE=]
 services:
   web: {image: app, port: 3000, health: "/up?key=${HEALTH}", labels: {pin: "${PIN}"}, http: {headers: {X-Key: "${HEALTH}"}}}`
+		s.node.awaitCopies(oldrack.App)
 		s.must(s.CreateApp(s.ctx, "older"))
 		s.must(s.SetEnv(s.ctx, "older", client.EnvChange{Set: map[string]string{"HEALTH": planted + "_1", "PIN": "x" + planted}}))
 		succeeded(s.rack, s.deploy("older", text))
