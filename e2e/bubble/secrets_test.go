@@ -203,7 +203,7 @@ func (r *rack) plantInSources(f *forge) {
 	dir := r.t.TempDir()
 	for name, text := range map[string]string{
 		"compose.yaml": "services:\n  web:\n    image: app\n    ports: ['80:3000']\n    env_file: web.env\n" +
-			"    environment:\n      FROM_DOTENV: ${DOTENV}\n",
+			"    environment:\n      FROM_DOTENV: ${DOTENV}\n      STRIPE_KEY: " + planted + "_written\n",
 		".env": "DOTENV=" + planted + "_dotenv\n", "web.env": "FROM_FILE=" + planted + "_file\n",
 	} {
 		r.must(nil, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
