@@ -226,9 +226,13 @@ func (s *Server) DiffReleases(ctx context.Context, r *pb.DiffReleasesRequest) (*
 	}
 	diff.Services = releases.DiffServices(s.releases.SealedServices(from, before), s.releases.SealedServices(to, after))
 	diff.Env = releases.DiffValues(before, after, r.GetReveal())
+	if !s.cfg.Callers.CanExec(ctx, a.Name) {
 		diff.Services = hiddenFields(diff.Services)
 	}
-	return &diff, nil
+	if r.GetReveal() {
+		err = s.noteRead(ctx, a.Name, string(to.ID))
+	}
+	return document(diff, err)
 }
 
 // Rollback creates a new release with the build of an old one, and deploys it. It gets the environment of the old one

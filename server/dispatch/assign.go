@@ -36,7 +36,9 @@ type secrets interface {
 // assignment returns the assignment of a process.
 func assignment(v *state.View, p *api.Process, open secrets) (api.Assignment, error) {
 	a, err := sealedAssignment(v, p, open)
-	openTexts(&a, open.OpenText)
+	if err == nil && p.Kind != api.KindPurge { // which has no settings
+		openTexts(&a, open.OpenText)
+	}
 	return a, err
 }
 

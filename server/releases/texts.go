@@ -20,9 +20,9 @@ func (mk *Maker) sealer(text string, env map[string]string) api.TextFunc {
 
 func (mk *Maker) sealerOf(text string, env map[string]string) api.TextFunc {
 	substituted := sync.OnceValue(func() manifest.Substitutions { return manifest.Substituted(text, env) })
-	hasVariables := strings.Contains(text, "${")
+	plain := !hasVariables(text)
 	return func(setting string) string {
-		if !hasVariables || setting == "" || api.HasSealed(setting) {
+		if plain || setting == "" || api.HasSealed(setting) {
 			return setting
 		}
 		all := substituted()
@@ -32,6 +32,8 @@ func (mk *Maker) sealerOf(text string, env map[string]string) api.TextFunc {
 		return setting
 	}
 }
+
+func hasVariables(manifest string) bool { return strings.Contains(manifest, "${") }
 
 // UnsealedTexts returns the sealed text for each setting that an earlier version stored for an app with the value of a
 // variable in it.
@@ -47,6 +49,9 @@ func (mk *Maker) UnsealedTexts(v *state.View, app api.AppName) (map[string]strin
 		}
 	}
 	for r := range v.Releases(app) {
+		if !hasVariables(r.Manifest) {
+			continue
+		}
 		env, err := mk.Values(r)
 		if err != nil {
 			return nil, err
@@ -54,6 +59,9 @@ func (mk *Maker) UnsealedTexts(v *state.View, app api.AppName) (map[string]strin
 		r.WithTexts(collect(r.Manifest, env))
 	}
 	for b := range v.Builds(app) {
+		if !hasVariables(b.Manifest) {
+			continue
+		}
 		secrets, err := mk.cfg.Secrets.Build(b)
 		if err != nil {
 			return nil, err
