@@ -59,7 +59,7 @@ func (plain) Job(*state.Job) (api.JobSecrets, error)            { return api.Job
 func (plain) Certificate(r *state.Certificate) (string, error)  { return string(r.Sealed), nil }
 func (plain) TicketKeys(r *state.TicketKeys) (string, error)    { return string(r.Sealed), nil }
 func (plain) Managed(r *state.ManagedResource) (string, error)  { return string(r.Sealed), nil }
-func (plain) OpenText(text string) string { return text }
+func (plain) OpenText(text string) string                       { return text }
 
 func (plain) ServerCertificate(hosts ...string) ([]byte, error) {
 	return []byte("certificate of " + strings.Join(hosts, ", ")), nil
