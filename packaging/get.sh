@@ -4,8 +4,7 @@
 # On your own computer, this installs the CLI, with the packages for the machines of a rack beside it:
 #   sh install.sh [--cli-only] [URL]
 # Those files go to ~/.local/share/slipway, and a link to ~/.local/bin. PREFIX replaces ~/.local.
-# URL is the directory of the release. Every file must have its checksum in SHA256SUMS there. If this script has a key,
-# that key must have signed SHA256SUMS.
+# URL is the directory of this release, or a mirror of it. Every file must have the checksum that this script lists.
 set -eu
 
 fail() {
@@ -23,6 +22,9 @@ usage() {
 # All is in functions, so a download of this script that breaks off runs nothing.
 main() {
 	from='@URL@' updates='@APT_URL@' key='@KEY@'
+	checksums='
+@CHECKSUMS@
+'
 	read_options "$@"
 	[ -n "$from" ] || fail "name the directory of the release: sh install.sh URL"
 	case $(uname -s) in
@@ -141,42 +143,19 @@ install_package() {
 	apt-get install -y -q --no-remove -o DPkg::Lock::Timeout=600 "$work/release/$package" </dev/null ||
 		fail "apt could not install $package; fix what it reports above, and run this command again"
 	[ -n "$key" ] || return 0
+	echo "$key" | base64 --decode >"$work/key.gpg"
 	install -D -m 0644 "$work/key.gpg" /etc/apt/keyrings/slipway.gpg
 	printf 'Types: deb\nURIs: %s/\nSuites: ./\nSigned-By: /etc/apt/keyrings/slipway.gpg\n' "${updates%/}" \
 		>/etc/apt/sources.list.d/slipway.sources
 }
 
-# begin creates the working directory from a template, and gets the checksums.
+# begin creates the working directory from a template, with the checksums, which the CLI needs too.
 begin() {
 	work=$(mktemp -d "$1")
 	trap 'rm -rf "$work"' EXIT
 	trap 'exit 1' HUP INT TERM
 	mkdir "$work/release"
-	download SHA256SUMS
-	if [ -z "$key" ]; then
-		echo "slipway: this release is not signed, so only its checksums are verified" >&2
-	elif has gpgv || has sqv; then
-		check_signature
-	elif [ -n "$domain" ]; then
-		fail "the release's signature cannot be checked, and nothing was installed; install gpgv (GnuPG) or sqv, and try again"
-	else # macOS has neither
-		echo "slipway: this computer has no gpgv (GnuPG), so only the checksums are verified, not their signature" >&2
-	fi
-}
-
-check_signature() {
-	download SHA256SUMS.asc
-	echo "$key" | base64 --decode >"$work/key.gpg"
-	sums=$work/release/SHA256SUMS
-	if has gpgv; then
-		set -- gpgv --homedir "$work" --keyring "$work/key.gpg" "$sums.asc" "$sums"
-	else
-		set -- sqv --keyring "$work/key.gpg" "$sums.asc" "$sums"
-	fi
-	said=$("$@" 2>&1) && return
-	echo "$said" >&2
-	fail "the signature of $from/SHA256SUMS is not valid; nothing was installed:" \
-		"check this machine's clock and try again, and tell the publisher if it stays so"
+	echo "$checksums" | grep . >"$work/release/SHA256SUMS"
 }
 
 # listed prints the files of the release whose names match a regular expression.
@@ -184,16 +163,13 @@ listed() {
 	sed -n 's/^[0-9a-f]\{64\}  \([A-Za-z0-9._+~-]*\)$/\1/p' "$work/release/SHA256SUMS" | grep -x "$1" || true
 }
 
-download() {
-	curl -fsSL --retry 3 -o "$work/release/$1" "$from/$1" || fail "$from/$1 was not downloaded; nothing was installed"
-}
-
 fetch() {
 	echo "slipway: downloading $1"
-	download "$1"
+	curl -fsSL --retry 3 -o "$work/release/$1" "$from/$1" || fail "$from/$1 was not downloaded; nothing was installed"
 	sum=$( (sha256sum 2>/dev/null || shasum -a 256) <"$work/release/$1" | cut -c 1-64)
 	grep -Fqx "$sum  $1" "$work/release/SHA256SUMS" ||
-		fail "$1 has another checksum than SHA256SUMS says; nothing was installed: try again, and tell the publisher if it stays so"
+		fail "$1 has another checksum than this script expects; nothing was installed:" \
+			"download install.sh from $from and try again, and tell the publisher if it stays so"
 }
 
 main "$@"

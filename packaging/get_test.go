@@ -44,11 +44,11 @@ func TestTheInstallScript(t *testing.T) {
 	if said, err := command(t.Context(), "sh", "-c", relative, "sh", web.URL, t.TempDir()); err != nil {
 		t.Errorf("a relative PREFIX: %v: %s", err, said)
 	}
-	mustRun(t, "sh", "-c", `echo more >>"$1/slipway_1.2.3_arm64.deb"`, "sh", served)
+	mustRun(t, "sh", "-c", `cd "$1"; echo more >>slipway_1.2.3_arm64.deb; sha256sum slipway[-_]* >SHA256SUMS`, "sh", served)
 	if said, err := get(""); err == nil || !strings.Contains(said, "slipway_1.2.3_arm64.deb has another checksum") {
-		t.Errorf("a damaged file: %v: %s", err, said)
+		t.Errorf("a changed file that matches SHA256SUMS: %v: %s", err, said)
 	}
-	if said, err := get(web.URL + "/nothing"); err == nil || !strings.Contains(said, "SHA256SUMS was not downloaded") {
+	if said, err := get(web.URL + "/nothing"); err == nil || !strings.Contains(said, "was not downloaded") {
 		t.Errorf("a wrong URL: %v: %s", err, said)
 	}
 	if after := has(); after != before {

@@ -34,15 +34,10 @@ func TestASignedRelease(t *testing.T) {
 		t.Fatalf("apt: %v: %s", err, said)
 	}
 
-	for _, c := range []struct{ change, want string }{
-		{"for cli in slipway-*; do echo : >>$cli; done; sha256sum slipway[-_]* >SHA256SUMS", "SHA256SUMS is not valid"},
-		{stranger + " gpg --batch --yes --armor --detach-sign SHA256SUMS", "SHA256SUMS is not valid"},
-		{"rm SHA256SUMS.asc", "SHA256SUMS.asc was not downloaded"},
-	} {
-		inRelease(c.change)
-		if said, err := get(); err == nil || !strings.Contains(said, c.want) {
-			t.Errorf("after %s: %v: %s", c.change, err, said)
-		}
+	inRelease("gpgv --keyring ./slipway.gpg SHA256SUMS.asc SHA256SUMS; sha256sum -c SHA256SUMS")
+	inRelease("for cli in slipway-*; do echo : >>$cli; done; sha256sum slipway[-_]* >SHA256SUMS")
+	if said, err := get(); err == nil || !strings.Contains(said, "has another checksum") {
+		t.Errorf("a changed CLI: %v: %s", err, said)
 	}
 	inRelease(stranger + " gpg --batch --yes --clearsign --output InRelease Release")
 	if said, err := aptDownload(t, web.URL, served+"/slipway.gpg"); err == nil {

@@ -17,7 +17,9 @@ if [ -n "${SIGNING_KEY:-}" ]; then
 	key=$(base64 -w 0 slipway.gpg)
 fi
 url=${RELEASE_URL:-}
-sed "s|@URL@|${url%/}|; s|@APT_URL@|${APT_URL:-$url}|; s|@KEY@|$key|" "$root/packaging/get.sh" >install.sh
+sha256sum slipway[-_]* >SHA256SUMS
+sed -e "s|@URL@|${url%/}|; s|@APT_URL@|${APT_URL:-$url}|; s|@KEY@|$key|" \
+	-e '/^@CHECKSUMS@$/{r SHA256SUMS' -e 'd;}' "$root/packaging/get.sh" >install.sh
 sha256sum install.sh slipway[-_]* >SHA256SUMS
 
 apt-ftparchive packages . | sed 's|^Filename: \./|Filename: |' >Packages

@@ -137,7 +137,7 @@ func publish(t *testing.T, m machine, deb string, key []string) {
 func refusesTampering(t *testing.T, m machine) {
 	const refused = "; ! (" + oneLine + ") && ! command -v slipwayd"
 	says(t, m.run(t, "cd /srv/release; cp SHA256SUMS ..; printf x | tee -a *.deb"+refused), "has another checksum")
-	says(t, m.run(t, "cd /srv/release; sha256sum install.sh *.deb >SHA256SUMS"+refused), "SHA256SUMS is not valid")
+	says(t, m.run(t, "cd /srv/release; sha256sum install.sh *.deb >SHA256SUMS"+refused), "has another checksum")
 	m.run(t, "cd /srv/release; truncate -s -1 *.deb; mv ../SHA256SUMS .")
 }
 
