@@ -75,7 +75,7 @@ func (l *localNames) update() {
 
 // localOf returns what DNS must know of a process.
 func localOf(a *api.Assignment, addr netip.Addr) dns.Local {
-	own := dns.Local{Addr: addr, Resolves: a.Spec.DNS != nil && len(a.Spec.DNS.Nameservers) > 0}
+	own := dns.Local{Addr: addr, App: a.App, Resolves: a.Spec.DNS != nil && len(a.Spec.DNS.Nameservers) > 0}
 	if a.Spec.Resource == "" && (a.Kind == api.KindService || a.Run != nil && a.Run.Hook == api.HookOnce) {
 		for _, name := range append([]string{string(a.Service)}, a.Spec.Aliases...) {
 			own.Names = append(own.Names, name+"."+string(a.App))

@@ -51,3 +51,12 @@ func SteadyOf(key string) (k ServiceKey, ok bool) {
 	app, service, _ := strings.Cut(rest, "/")
 	return ServiceKey{App: AppName(app), Service: ServiceName(service)}, ok
 }
+
+// ClaimPrefix begins the key of a claim among the names that servers send to nodes. It has no dots, and its value means
+// nothing.
+const ClaimPrefix = "claim/"
+
+// ClaimKey returns the key which says that an app means a service by SERVICE.APP, even if that is a public name too.
+func ClaimKey(caller AppName, k ServiceKey) string {
+	return ClaimPrefix + string(caller) + "/" + k.String()
+}

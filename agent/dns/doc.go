@@ -1,7 +1,7 @@
 // Package dns answers DNS queries for the names of a rack on one node:
 //
 //   - <service>.<app>.<rack>.local has the addresses that the servers send for a service. <service>.<app> also
-//     works. If the app's name is a public top-level domain, short.go decides for whom.
+//     works. If the app's name is a public top-level domain, claims.go and short.go decide for whom.
 //   - <alias>.<app>.<rack>.local is the same for an alias. A process finds itself under both at any time (local.go).
 //   - For the other processes of its app, a service with one copy has its steady address instead (steady.go).
 //   - <address with dashes>.<service>.<app>.<rack>.local is the name of a single process. Reverse lookups of its

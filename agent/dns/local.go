@@ -14,7 +14,8 @@ import (
 
 // Local is what a node knows about one of its own processes, before the servers do.
 type Local struct {
-	Addr netip.Addr `json:"addr"`
+	Addr netip.Addr  `json:"addr"`
+	App  api.AppName `json:"app,omitempty"`
 	// Names are those of its service, as "name.app". For the process itself they always lead to it.
 	Names []string `json:"names,omitempty"`
 	// Resolves means that it has name servers of its own for what is not the rack's.
@@ -26,6 +27,7 @@ type Local struct {
 // These keys among the names carry Locals. They have no dots, so a secondary that does not know them ignores them.
 const (
 	ownPrefix     = "own/"
+	appsPrefix    = "apps/"
 	callersPrefix = "callers/"
 	resolvesKey   = "resolves"
 )
@@ -39,6 +41,9 @@ func WithLocals(names map[string][]netip.AddrPort, locals []Local) map[string][]
 		for _, name := range l.Names {
 			key := ownPrefix + strings.ReplaceAll(strings.ToLower(name), ".", "/")
 			all[key] = append(all[key], at)
+		}
+		if l.App != "" {
+			all[appsPrefix+string(l.App)] = append(all[appsPrefix+string(l.App)], at)
 		}
 		if l.Steady != "" {
 			all[callersPrefix+string(l.Steady)] = append(all[callersPrefix+string(l.Steady)], at)
@@ -60,6 +65,12 @@ func (t *table) addOther(key string, endpoints []netip.AddrPort) {
 		for _, at := range endpoints {
 			t.callers[at.Addr()] = app
 		}
+	} else if app, ok := strings.CutPrefix(key, appsPrefix); ok {
+		for _, at := range endpoints {
+			t.apps[at.Addr()] = api.AppName(app)
+		}
+	} else if strings.HasPrefix(key, api.ClaimPrefix) {
+		t.claims[key] = true
 	} else if key == resolvesKey {
 		t.resolves = ipsOf(endpoints)
 	}

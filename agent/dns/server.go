@@ -14,6 +14,8 @@ import (
 
 	"github.com/miekg/dns"
 	"golang.org/x/sync/errgroup"
+
+	"slipway/internal/topdomain"
 )
 
 // TTLs in seconds, and sizes in bytes.
@@ -183,7 +185,7 @@ func (s *Server) answer(q *dns.Msg, asker netip.Addr) *dns.Msg {
 	if opt := q.IsEdns0(); opt != nil && opt.Version() > 0 {
 		return reply(q, dns.RcodeBadVers)
 	}
-	name := strings.ToLower(q.Question[0].Name)
+	name := s.claimed(strings.ToLower(q.Question[0].Name), asker)
 	t := s.table.Load()
 	if own, ok := s.fromConvox(name); ok && t != nil && t.has(strings.TrimSuffix(own, "."+s.zone)) {
 		name = own
@@ -198,7 +200,7 @@ func (s *Server) answer(q *dns.Msg, asker netip.Addr) *dns.Msg {
 		return reply(q, dns.RcodeServerFailure)
 	case own != "" && !below:
 		key = own
-	case !below && (t == nil || !t.has(key) || public(name)):
+	case !below && (t == nil || !t.has(key) || topdomain.Public(name)):
 		return nil
 	case below && t.addressesFor(key, asker) == nil:
 		key = s.short(t, key)

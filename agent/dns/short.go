@@ -2,13 +2,13 @@ package dns
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/miekg/dns"
-	"golang.org/x/net/publicsuffix"
+
+	"slipway/internal/topdomain"
 )
 
 const (
@@ -18,15 +18,12 @@ const (
 	verdictWait = 2 * time.Second
 )
 
-// busyDomains are, with those of countries, the top-level domains in which nearly every word is taken.
-var busyDomains = []string{"arpa", "biz", "com", "edu", "gov", "info", "int", "mil", "net", "org"}
-
 // short resolves what a process has looked up in its search domain, APP.ZONE. key is the name without the zone:
 // "web.shop.blog" if a process of blog asks for "web.shop". It returns the name in the table that is meant, or key if
 // there is none.
 //
 // Whoever deploys an app chooses the names of its services. If the app is called like a top-level domain, these must
-// not hide names of the internet from other apps.
+// not hide names of the internet from other apps, except for the names that the servers have claimed (claims.go).
 func (s *Server) short(t *table, key string) string {
 	at := strings.LastIndexByte(key, '.')
 	if at < 0 || t.has(key) || !t.has(key[:at]) {
@@ -36,24 +33,16 @@ func (s *Server) short(t *table, key string) string {
 	labels := strings.Split(name, ".")
 	service, app := labels[len(labels)-2], labels[len(labels)-1]
 	switch {
-	case app == asker || !public(name):
+	case app == asker || !topdomain.Public(name):
 		return name
 	case service == app:
 		return name // a shared resource: the rack itself has given this name to other apps, with a password
-	case len(app) == 2 || slices.Contains(busyDomains, app):
+	case topdomain.Busy(app):
 		return key
 	case s.internet.has(service+"."+app, &s.upstreams):
 		return key
 	}
 	return name
-}
-
-// public reports whether a name ends in a public top-level domain.
-func public(name string) bool {
-	// A whole name may be below a private suffix, such as github.io or web.app, which says nothing about its last label.
-	name = strings.TrimSuffix(name, ".")
-	_, icann := publicsuffix.PublicSuffix("-." + name[strings.LastIndexByte(name, '.')+1:])
-	return icann
 }
 
 // verdicts remembers which names of the table also exist on the internet.

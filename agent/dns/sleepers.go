@@ -3,6 +3,7 @@ package dns
 import (
 	"context"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/miekg/dns"
 
 	"slipway/api"
+	"slipway/internal/topdomain"
 )
 
 // wakeMax is how long a query waits for a service to wake. Resolvers give up after 5 to 10 seconds.
@@ -31,14 +33,15 @@ func (d *Secondary) awaitSleeper(from net.Addr, q *dns.Msg) bool {
 	if d.Sleepers == nil || len(q.Question) != 1 || q.Question[0].Qtype != dns.TypeA || s.refuse(from, q) != nil {
 		return true
 	}
-	name, ok := s.serviceName(strings.ToLower(q.Question[0].Name))
+	at, _ := netip.ParseAddrPort(from.String()) // without an address, it is no process
+	asker := at.Addr().Unmap()
+	name, ok := s.serviceName(s.claimed(strings.ToLower(q.Question[0].Name), asker))
 	if !ok {
 		return true
 	}
 	service, app, _ := strings.Cut(name, ".")
 	key := api.ServiceKey{App: api.AppName(app), Service: api.ServiceName(service)}
-	asker, _, _ := net.SplitHostPort(from.String())
-	if slices.ContainsFunc(s.table.Load().addresses(name), net.ParseIP(asker).Equal) {
+	if slices.ContainsFunc(s.table.Load().addresses(name), net.IP(asker.AsSlice()).Equal) {
 		return true // a copy must not wait for itself, nor keep itself awake
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), wakeMax)
@@ -78,7 +81,7 @@ func (s *Server) serviceName(name string) (string, bool) {
 	key, below := strings.CutSuffix(name, "."+s.zone)
 	switch dots := strings.Count(key, "."); {
 	case !below:
-		return strings.TrimSuffix(name, "."), dots == 2 && !public(name)
+		return strings.TrimSuffix(name, "."), dots == 2 && !topdomain.Public(name)
 	case dots == 2: // below the search domain of the process that asks
 		name = key[:strings.LastIndexByte(key, '.')]
 		return name, mayMean(name, key[len(name)+1:])
@@ -91,5 +94,5 @@ func (s *Server) serviceName(name string) (string, bool) {
 // short, it does not ask the internet: every lookup of a domain comes here.
 func mayMean(name, asker string) bool {
 	_, app, _ := strings.Cut(name, ".")
-	return app == asker || !public(name) || len(app) > 2 && !slices.Contains(busyDomains, app)
+	return app == asker || !topdomain.Public(name) || !topdomain.Busy(app)
 }

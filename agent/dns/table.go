@@ -4,6 +4,8 @@ import (
 	"net"
 	"net/netip"
 	"strings"
+
+	"slipway/api"
 )
 
 // table has the names of a rack, without the zone. It is immutable.
@@ -18,6 +20,8 @@ type table struct {
 	resolves []net.IP
 	callers  map[netip.Addr]string      // the app of each that has steady addresses
 	steady   map[string][]steadyService // by app
+	apps     map[netip.Addr]api.AppName // the app of each process of this node
+	claims   map[string]bool            // see api.ClaimKey
 }
 
 // port is a port on which a process listens.
@@ -32,7 +36,8 @@ type port struct {
 func newTable(names map[string][]netip.AddrPort) *table {
 	t := &table{hosts: make(map[string][]net.IP, len(names)), ports: map[string][]port{}, parents: map[string]bool{},
 		owners: map[netip.Addr]string{}, aliases: map[string][]net.IP{}, own: map[string][]net.IP{},
-		callers: map[netip.Addr]string{}, steady: map[string][]steadyService{}}
+		callers: map[netip.Addr]string{}, steady: map[string][]steadyService{},
+		apps: map[netip.Addr]api.AppName{}, claims: map[string]bool{}}
 	t.addSteady(names)
 	for name, endpoints := range names {
 		service, app, ok := strings.Cut(name, ".")

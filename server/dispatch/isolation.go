@@ -20,6 +20,8 @@ import (
 type isolationDoc struct {
 	reader callers.Reader
 	log    *slog.Logger
+	// current is the policy, before it is encoded.
+	current isolation.Policy
 
 	policy    []byte
 	guards    bool
@@ -46,6 +48,7 @@ func (d *isolationDoc) follow(v *state.View, ch state.Changes) {
 	if err != nil {
 		d.log.Error("links to shared resources left out", "err", err)
 	}
+	d.current = p
 	if doc := pb.Marshal(p); !bytes.Equal(doc, d.policy) {
 		d.policy = doc
 		d.version++

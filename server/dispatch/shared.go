@@ -30,6 +30,7 @@ type sharedDocs struct {
 	viewChanged chan struct{} // closed by setView; nil unless a session waits for it
 	names       names
 	aliases     map[api.AppName][]string // the keys that each app has among the names
+	claims      map[string]bool          // the keys of nameClaims
 	peers       peers
 	addresses   addresses
 	isolation   *isolationDoc
@@ -108,6 +109,9 @@ func (d *sharedDocs) write() (moved bool, named, peers int) {
 	for app := range stale.Apps {
 		d.nameAliases(v, app)
 	}
+	if released {
+		d.nameClaims(v)
+	}
 	for id := range stale.Nodes {
 		d.peer(v, id)
 	}
@@ -145,6 +149,7 @@ func nameOf(k api.ServiceKey) string { return string(k.Service) + "." + string(k
 // nameAll reads the addresses of all services.
 func (d *sharedDocs) nameAll(v *state.View) {
 	gone := maps.Clone(d.names.all)
+	maps.DeleteFunc(gone, func(key string, _ []netip.AddrPort) bool { return d.claims[key] })
 	for s := range v.AllServices() {
 		name := nameOf(s.Key)
 		delete(gone, name)
