@@ -81,6 +81,7 @@ func (s *Server) connect() {
 		Store: c.Store, Metrics: s.metrics, Issuers: s.issuers, Now: c.Now, Drains: s.drainReports,
 		Members: c.Members, Disks: c.Disks, Panics: c.Panics, Files: c.Files, Seen: c.Seen, NeedsBucket: c.NeedsBucket,
 		Unprotected: s.releases.Unprotected,
+		Secrets:     s.secrets.Release,
 	})
 	s.proposals = proposals.New(proposals.Config{
 		Store: c.Store, Secrets: s.secrets, Releases: s.releases, Content: s.content, Agents: c.Agents,

@@ -44,7 +44,10 @@ type loop struct {
 }
 
 // Memo keeps the census of each service until its processes change. The zero value is ready to use.
-type Memo struct{ entries map[api.ServiceKey]*memoEntry }
+type Memo struct {
+	entries map[api.ServiceKey]*memoEntry
+	logins  map[api.AppName]knownLogins
+}
 
 type memoEntry struct {
 	stamp state.Stamp
@@ -70,8 +73,12 @@ func (s *search) census(k api.ServiceKey) *census {
 	return &e.census
 }
 
-// sweep forgets the services that nobody has asked for since the last sweep.
-func (m *Memo) sweep() {
+// sweep forgets the services that nobody has asked for since the last sweep, and the apps that are gone.
+func (m *Memo) sweep(v *state.View) {
+	maps.DeleteFunc(m.logins, func(app api.AppName, _ knownLogins) bool {
+		_, exists := v.App(app)
+		return !exists
+	})
 	maps.DeleteFunc(m.entries, func(_ api.ServiceKey, e *memoEntry) bool {
 		unused := !e.used
 		e.used = false

@@ -46,6 +46,8 @@ type Input struct {
 	Unsurveyed map[api.NodeID]string
 	// Unprotected returns the protections that a release lacks although its manifest asks for them. It may be nil.
 	Unprotected func(*api.Release) ([]string, error)
+	// Secrets opens the secrets of a release. It may be nil.
+	Secrets func(*api.Release) (api.ReleaseSecrets, error)
 	// Memo saves work, and never changes the result. It may be nil.
 	Memo *Memo
 }
@@ -100,6 +102,7 @@ var ofApp = []func(*search, *api.App){
 	(*search).protections,
 	(*search).standbys,
 	(*search).passwords,
+	(*search).publishedPasswords,
 	(*search).backups,
 	(*search).archives,
 	(*search).restoreWindows,
@@ -155,7 +158,7 @@ func Find(v *state.View, in Input) []api.Trouble {
 				s.app(a)
 			}
 		}
-		s.Memo.sweep()
+		s.Memo.sweep(v)
 	} else if a, ok := v.App(in.App); ok {
 		s.app(a)
 	}

@@ -87,6 +87,7 @@ func (wt *Watcher) Find(v *state.View, app api.AppName) ([]api.Trouble, error) {
 func (wt *Watcher) FindFor(v *state.View, app api.AppName, visible func(api.AppName) bool) ([]api.Trouble, error) {
 	in := troubles.Input{Now: wt.cfg.Now(), App: app, Login: troubles.LoginOutage(wt.cfg.Issuers.Outage())}
 	in.Files, in.NeedsBucket, in.Unprotected = wt.Files(), wt.cfg.NeedsBucket, wt.cfg.Unprotected
+	in.Secrets = wt.cfg.Secrets
 	if wt.cfg.Members != nil && app == "" {
 		var err error
 		if in.Servers, err = wt.cfg.Members.Servers(); err != nil {

@@ -31,6 +31,7 @@ type Config struct {
 	Panics  func() map[string]troubles.Panics
 	Files   func() troubles.Files
 	Seen    func(name string) troubles.Sighting
+	Secrets func(*api.Release) (api.ReleaseSecrets, error)
 
 	Unprotected func(*api.Release) ([]string, error)
 	NeedsBucket bool

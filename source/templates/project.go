@@ -36,6 +36,8 @@ type Project struct {
 	Env map[string]string
 	// Warnings say what a user should know before.
 	Warnings []string
+	// Replaced names the variables that were generated in place of the template's published passwords.
+	Replaced []string
 }
 
 // project holds the state of one call of Convert.
@@ -199,10 +201,11 @@ func (p *project) finish(o Options) error {
 			return fmt.Errorf("its variable %.60s asks for a secret of the rack", name)
 		}
 	}
+	template := maps.Clone(p.Env)
 	maps.Copy(p.Env, o.Set)
 	size := 0
 	for name, s := range p.services() {
-		if err := p.confine(name, s, o.ForEditing); err != nil {
+		if err := p.refuse(o.ForEditing, append(p.mounts(name, s), refusal(name, s))...); err != nil {
 			return err
 		}
 		p.publish(name, s)
@@ -231,13 +234,15 @@ func (p *project) finish(o Options) error {
 	if o.Updates {
 		p.root.need("x-slipway", yaml.MappingNode).set("updates", plain("true"))
 	}
-	p.warnOfPasswords(o.Set)
+	if err := p.refuse(o.ForEditing, p.replacePasswords(template, o.Set)); err != nil {
+		return err
+	}
 	return p.write(size, o.Set)
 }
 
-// confine converts the mounts of a service, and refuses or warns of what it wants from its host.
-func (p *project) confine(name string, s *node, onlyWarn bool) error {
-	for _, err := range append(p.mounts(name, s), refusal(name, s)) {
+// refuse returns the first problem that a user can remove from the Compose file, or warns of all of them.
+func (p *project) refuse(onlyWarn bool, problems ...error) error {
+	for _, err := range problems {
 		switch {
 		case err == nil:
 		case onlyWarn:
@@ -298,9 +303,6 @@ func (p *project) write(added int, set map[string]string) error {
 var (
 	errTooLarge = fmt.Errorf("with its variables and files, it is larger than %s", api.Bytes(composeMax))
 	word        = pattern.New(`\w+`)
-	// password matches the names of secrets, and noPassword the values that are none.
-	password   = pattern.New(`(?i)(PASS(WORD|WD)?|SECRET(_KEY)?)$`)
-	noPassword = pattern.New(`(?i)^(|true|false|yes|no|[01])$|\$`)
 )
 
 // publish writes the ports of a service. A port without one of the host is there for the proxy of the other product.
@@ -325,26 +327,6 @@ func (p *project) publish(name string, s *node) {
 		default:
 			s.add("ports", item)
 		}
-	}
-}
-
-// warnOfPasswords names the secrets that are the same for all who install the template.
-func (p *project) warnOfPasswords(set map[string]string) {
-	fixed := map[string]bool{}
-	for name, value := range p.Env {
-		if _, own := set[name]; !own && !p.secrets[value] && password.MatchString(name) && !noPassword.MatchString(value) {
-			fixed[name] = true
-		}
-	}
-	for _, s := range p.services() {
-		for name, value := range s.get("environment").entries() {
-			if password.MatchString(name) && !noPassword.MatchString(value.String()) {
-				fixed[name] = true
-			}
-		}
-	}
-	if len(fixed) > 0 {
-		p.warn("everybody who reads the template knows %s", strings.Join(slices.Sorted(maps.Keys(fixed)), ", "))
 	}
 }
 

@@ -120,6 +120,7 @@ func TestACatalogueListsWhatItCannotInstall(t *testing.T) {
 // FuzzConvert: any template is converted or refused.
 func FuzzConvert(f *testing.F) {
 	f.Add(coolifyWiki, "")
+	f.Add(publishedPasswords, "")
 	f.Add(dokployWiki, dokploySettings)
 	f.Fuzz(func(t *testing.T, text, settings string) {
 		for _, template := range []api.Template{coolify(text), dokploy(text, settings)} {
