@@ -74,12 +74,14 @@ func (m ManifestFile) DebugSettings(dir string) (settings []string) {
 	if err != nil {
 		return nil // Check reports it
 	}
-	_, err = readInside(dir, "manage.py")
 	for _, s := range loaded.Services {
-		django := err == nil && s.Spec.Build != nil
+		has := func(file string) bool {
+			_, err := readInside(dir, file)
+			return err == nil && s.Spec.Build != nil
+		}
 		for _, name := range slices.Sorted(maps.Keys(s.Env)) {
 			setting := name + "=" + s.Env[name]
-			if s.Spec.Routed() && detect.TurnsOnDebugging(name, s.Env[name], django) && !slices.Contains(settings, setting) {
+			if s.Spec.Routed() && detect.TurnsOnDebugging(name, s.Env[name], has) && !slices.Contains(settings, setting) {
 				settings = append(settings, setting)
 			}
 		}

@@ -62,6 +62,16 @@ func TestDebuggingWithoutAURLIsDeployed(t *testing.T) {
 	deployed(t, onRack(writeTree(t, t.TempDir(), tree{"compose.yaml": text}), nil))
 }
 
+func TestOnlySomeFrameworksDebugByAppEnv(t *testing.T) {
+	files := tree{"compose.yaml": "services: {web: {build: ., ports: [80], env_file: .env}}", ".env": "APP_ENV=dev",
+		"Dockerfile": dockerfile}
+	deployed(t, onRack(writeTree(t, t.TempDir(), files), nil))
+	files["symfony.lock"] = "{}"
+	if _, err := Read(t.Context(), &Silent{}, onRack(writeTree(t, t.TempDir(), files), nil)); !errors.Is(err, ErrExposed) {
+		t.Errorf("Symfony's profiler is published: %v", err)
+	}
+}
+
 func TestAWrittenManifestWithholdsAnExposedApp(t *testing.T) {
 	dir := writeTree(t, t.TempDir(), tree{
 		"Dockerfile": dockerfile + "ENV APP_DEBUG=true\n", "composer.json": "{}", "yii": "",

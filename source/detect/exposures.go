@@ -16,10 +16,14 @@ type Exposure struct {
 }
 
 // TurnsOnDebugging reports whether a variable has a value with which a framework shows its source code or its settings
-// to visitors. Outside Django, DEBUG usually only makes the log longer.
-func TurnsOnDebugging(name, value string, django bool) bool {
-	if matches(`^(?:APP|DJANGO|FLASK)_DEBUG$`, name) || django && name == "DEBUG" {
+// to visitors. has reports whether the source has a file. Outside Django, DEBUG usually only makes the log longer, and
+// only Symfony and Sinatra take their debug mode from APP_ENV.
+func TurnsOnDebugging(name, value string, has func(file string) bool) bool {
+	if matches(`^(?:APP|DJANGO|FLASK)_DEBUG$`, name) || name == "DEBUG" && has("manage.py") {
 		return matches(`(?i)^(?:1|true|on|yes)$`, value)
+	}
+	if name == "APP_ENV" && !has("symfony.lock") && !has("config/bundles.php") && !has("config.ru") {
+		return false
 	}
 	return matches(`^(?:(?:APP|FLASK|RACK|RAILS)_ENV|(?:ASPNETCORE|CI|DOTNET)_ENVIRONMENT)$`, name) &&
 		matches(`(?i)^(?:dev|development|local)$`, value)
@@ -39,7 +43,7 @@ func (l *detector) checkImageDebugging() {
 	for _, name := range sorted(l.own.env) {
 		value, off := l.own.env[name], "production"
 		if _, known := l.env[name]; known || l.Services[0].Port == 0 || !slices.Contains(l.own.exported, name) ||
-			!TurnsOnDebugging(name, value, l.which("manage.py", "*/manage.py") != "") {
+			!TurnsOnDebugging(name, value, func(file string) bool { return l.which(file, "*/"+file) != "" }) {
 			continue
 		}
 		if strings.HasSuffix(name, "DEBUG") {
