@@ -40,6 +40,8 @@ type Config struct {
 	NodeDir string
 	// IsolationFile is where the agent keeps who may call whom; empty admits all apps.
 	IsolationFile string
+	// IdentityDir is the directory of the node's identity, whose CAs verify the servers behind the console's route.
+	IdentityDir string
 	// CertificateDir has a file "<name>.pem" per certificate, with the chain and the key. A certificate is used for
 	// the names in it, whatever the name of its file; "default.pem" is used for all other hosts. Changes are found
 	// within CertificateInterval.

@@ -25,6 +25,7 @@ import (
 	"slipway/agent/router/targets"
 	"slipway/agent/router/web"
 	"slipway/api"
+	"slipway/api/machine"
 	"slipway/internal/isolation"
 	"slipway/internal/writebehind"
 )
@@ -98,7 +99,7 @@ func New(cfg Config) (*Router, error) {
 		certs:  certificates.Open(cfg.CertificateDir, cfg.Logger),
 		grpc:   newGRPCTransport(),
 		compiler: routes.Compiler{Sticky: cfg.StickyKey, DrainWake: settled, Metrics: m, Web: web.New(logs),
-			Woken: make(chan struct{}, 1)},
+			Woken: make(chan struct{}, 1), Servers: machine.ToServers(cfg.IdentityDir)},
 		failures: newFailureLog(cfg.Logger),
 		clients: clients.New(clients.Config{
 			Max: cfg.bounds.clients, Stall: cfg.bounds.stall, HeaderRead: cfg.bounds.headerRead, Proxies: cfg.TrustedProxies,
@@ -114,7 +115,7 @@ func New(cfg Config) (*Router, error) {
 	}
 	r.gate = isolation.NewGate(cfg.IsolationFile)
 	r.peers = peers.New(peers.Config{Dir: cfg.NodeDir, Changed: r.peersChanged, Activity: r.activity, Log: cfg.Logger})
-	r.verifiers = newVerifiers(r.table.Load, r.gate, r.peers.View)
+	r.verifiers = newVerifiers(r.table.Load, r.gate, r.peers.View, r.compiler.Servers)
 	r.balancers = balancers.New(balancers.Config{
 		Beside: cmp.Or(cfg.HTTPAddr, cfg.HTTPSAddr), Proxies: cfg.TrustedProxies, Certificate: r.certificate,
 		Changed: r.changed, Gate: r.gate, Logger: cfg.Logger,

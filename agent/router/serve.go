@@ -150,8 +150,12 @@ func (f *proxyRequest) admit(host string) bool {
 		f.status = healthy(f.w)
 		return false
 	}
-	open := f.route.Web.Opens(http1.Strip(web.PathOf(http1.Target(f.r)), f.client.Prefix))
+	open := f.route.Web.Opens(http1.Strip(web.PathOf(http1.Target(f.r)), f.client.Prefix)) ||
+		f.route.Bucket && bucketChecks(f.r)
 	status, text := f.web.Admit(f.client.Addr, f.route.Scheme != api.SchemeGRPC, open)
+	if f.route.Bucket && !open {
+		dropBasicAuth(f.r.Header)
+	}
 	if status == http.StatusRequestEntityTooLarge && f.r.ProtoMajor == 1 {
 		clients.Linger(f.r)
 	}

@@ -33,11 +33,13 @@ type verifiers struct {
 	table func() *routes.Table
 	gate  *isolation.Gate
 	view  func() peers.View
-	// inside is for the processes of the rack, and outside for all other servers.
-	inside, outside *http.Transport
+	// inside is for the processes of the rack, servers for its servers, and outside for everything else.
+	inside, servers, outside *http.Transport
 }
 
-func newVerifiers(table func() *routes.Table, gate *isolation.Gate, view func() peers.View) *verifiers {
+func newVerifiers(
+	table func() *routes.Table, gate *isolation.Gate, view func() peers.View, servers *tls.Config,
+) *verifiers {
 	v := &verifiers{table: table, gate: gate, view: view}
 	transport := func(d *net.Dialer) *http.Transport {
 		return &http.Transport{DialContext: d.DialContext, DisableCompression: true, IdleConnTimeout: targets.IdleMax,
@@ -45,12 +47,15 @@ func newVerifiers(table func() *routes.Table, gate *isolation.Gate, view func() 
 	}
 	v.inside = transport(&net.Dialer{Timeout: targets.ConnectMax})
 	v.inside.TLSClientConfig = &tls.Config{InsecureSkipVerify: true} // as for all processes, see package targets
+	v.servers = transport(&net.Dialer{Timeout: targets.ConnectMax})
+	v.servers.TLSClientConfig = servers
 	v.outside = transport(&net.Dialer{Timeout: headerReadMax, Control: v.check})
 	return v
 }
 
 func (v *verifiers) close() {
 	v.inside.CloseIdleConnections()
+	v.servers.CloseIdleConnections()
 	v.outside.CloseIdleConnections()
 }
 
@@ -122,7 +127,7 @@ func (v *verifiers) send(question *http.Request, rt *routes.Route) (answer *http
 		trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { asked = addr }}
 		to := question.Clone(httptrace.WithClientTrace(ctx, trace)) // its Host stays
 		to.URL.Host = addr
-		if answer, err = v.inside.RoundTrip(to); err == nil {
+		if answer, err = v.transportTo(key).RoundTrip(to); err == nil {
 			return answer, nil
 		}
 		tried = append(tried, to.URL.Host)
@@ -160,6 +165,13 @@ func (v *verifiers) sendByURL(question *http.Request, app api.AppName) (*http.Re
 		return nil, err
 	}
 	return v.inside.RoundTrip(question)
+}
+
+func (v *verifiers) transportTo(key api.ServiceKey) *http.Transport {
+	if key == api.ConsoleKey {
+		return v.servers
+	}
+	return v.inside
 }
 
 // bestAddrs returns the untried addresses with the best standing, and never one that is gone.

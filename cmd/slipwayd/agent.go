@@ -254,7 +254,7 @@ func (n nodeParts) run(ctx context.Context, m *member, p paths, f agentFlags, j 
 		own := f
 		own.edge = f.edge.or(s)
 		own.edge.distrust(n.node.Cluster())
-		return routerDaemon(p, own, j.http, j.https)
+		return routerDaemon(p, own, m.dir, j.http, j.https)
 	}
 	metrics, err := listenMetrics(f.metrics, log)
 	if err != nil {

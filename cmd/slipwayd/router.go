@@ -29,6 +29,7 @@ type routerFlags struct {
 	socket, state, certificates, key string
 	names, logs, isolation, node     string
 	host                             string
+	identity                         string
 	http, https                      int
 	edge                             edgeFlags
 }
@@ -106,7 +107,7 @@ func routerCommand() *cobra.Command {
 				HTTPAddr:      net.JoinHostPort(f.host, strconv.Itoa(f.http)),
 				HTTPSAddr:     net.JoinHostPort(f.host, strconv.Itoa(f.https)),
 				ControlSocket: f.socket, StateFile: f.state, CertificateDir: f.certificates, LogDir: f.logs, StickyKey: key,
-				IsolationFile: f.isolation, NodeDir: f.node, Takeover: true, Logger: log,
+				IsolationFile: f.isolation, NodeDir: f.node, IdentityDir: f.identity, Takeover: true, Logger: log,
 			}
 			if err := f.edge.apply(&config); err != nil {
 				return err
@@ -122,6 +123,7 @@ func routerCommand() *cobra.Command {
 			return own.during(func() error { return runRouter(cmd.Context(), r, f.names, log) })
 		},
 	}
+	cmd.Flags().StringVar(&f.identity, "identity", "", "directory with the CAs that the node trusts")
 	cmd.Flags().StringVar(&f.socket, "socket", "", "control socket")
 	cmd.Flags().StringVar(&f.state, "state", "", "file that stores the last routing table")
 	cmd.Flags().StringVar(&f.certificates, "certificates", "", "directory of certificates")
@@ -155,7 +157,7 @@ func runRouter(ctx context.Context, r *router.Router, names string, log *slog.Lo
 }
 
 // routerDaemon returns the daemon for the router of a node.
-func routerDaemon(p paths, f agentFlags, http, https int) (*daemon.Daemon, error) {
+func routerDaemon(p paths, f agentFlags, identity string, http, https int) (*daemon.Daemon, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -166,7 +168,7 @@ func routerDaemon(p paths, f agentFlags, http, https int) (*daemon.Daemon, error
 			self, "router", "--socket", p.routerSocket(), "--state", p.data("router.json"),
 			"--certificates", p.data("certificates"), "--isolation", firewall.TableFile(p.data("node")),
 			"--key", p.data("router.key"), "--names", p.namesFile(), "--logs", p.logs(), "--host", f.host, "--http",
-			strconv.Itoa(http), "--https", strconv.Itoa(https), "--node", p.run("net"),
+			strconv.Itoa(http), "--https", strconv.Itoa(https), "--node", p.run("net"), "--identity", identity,
 		}, f.edge.args()...),
 	}, nil
 }

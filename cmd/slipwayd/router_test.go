@@ -27,7 +27,7 @@ func TestRouterHearsOfBalancers(t *testing.T) {
 		if err := agent.ParseFlags(strings.Fields(c.flags)); err != nil {
 			t.Fatal(err)
 		}
-		d, err := routerDaemon(paths{Dir: t.TempDir()}, f, 80, 443)
+		d, err := routerDaemon(paths{Dir: t.TempDir()}, f, "", 80, 443)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -33,6 +33,7 @@ type Route struct {
 	Key         api.ServiceKey
 	Scheme      api.Scheme
 	Redirect    bool
+	Bucket      bool
 	Timeout     time.Duration
 	IdleTimeout time.Duration // how long an upgraded connection or an event stream may be silent
 	drain       time.Duration
@@ -68,6 +69,7 @@ type Route struct {
 
 func (c *Compiler) route(rs api.Route, problem func(string, ...any)) *Route {
 	rt := &Route{
+		Bucket:     rs.Bucket,
 		Key:        rs.Key,
 		Scheme:     rs.Scheme,
 		Redirect:   rs.Redirect,

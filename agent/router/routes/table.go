@@ -4,6 +4,7 @@
 package routes
 
 import (
+	"crypto/tls"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -60,6 +61,7 @@ type Compiler struct {
 	Canaries  Canaries
 	Traffic   Traffic
 	Woken     chan struct{} // see HeldCall
+	Servers   *tls.Config   // verifies the targets of the console
 }
 
 // Compile returns the compiled table for spec. It reuses the known targets of earlier tables. Invalid parts are left
@@ -98,7 +100,7 @@ func (c *Compiler) Compile(spec api.RouteTable, known map[targets.ID]*targets.Ta
 			tg := t.Targets[id]
 			if tg == nil {
 				if tg = known[id]; tg == nil {
-					tg = targets.New(id, c.DrainWake)
+					tg = c.newTarget(rs.Key, id)
 				}
 				t.Targets[id] = tg
 			}
@@ -127,6 +129,14 @@ func (c *Compiler) Compile(spec api.RouteTable, known map[targets.ID]*targets.Ta
 	c.Canaries.Keep(spec)
 	c.Traffic.Keep(spec)
 	return t, problems
+}
+
+func (c *Compiler) newTarget(key api.ServiceKey, id targets.ID) *targets.Target {
+	target := targets.New(id, c.DrainWake)
+	if key == api.ConsoleKey {
+		target.TLS = c.Servers
+	}
+	return target
 }
 
 // targetIDs returns the targets of a route that can get requests.

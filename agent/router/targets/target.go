@@ -54,6 +54,8 @@ type Target struct {
 	Awaited bool
 	// Reuse decides whether an idle connection may be reused.
 	Reuse Policy
+	// TLS is for the connections to a target that speaks HTTPS. It must not change once the target is in use.
+	TLS *tls.Config
 
 	mu sync.Mutex
 
@@ -62,9 +64,13 @@ type Target struct {
 	tunnels map[Tunnel]struct{}
 }
 
+// unverified checks no certificate: processes use self-signed ones, and are identified by their address in the rack's
+// network.
+var unverified = &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"http/1.1"}}
+
 // New returns a target without requests. It wakes the receiver of settled when it has drained.
 func New(id ID, settled chan<- struct{}) *Target {
-	return &Target{ID: id, drainWake: settled, open: make(map[*Conn]struct{}),
+	return &Target{ID: id, TLS: unverified, drainWake: settled, open: make(map[*Conn]struct{}),
 		tunnels: make(map[Tunnel]struct{})}
 }
 
@@ -209,10 +215,8 @@ func (t *Target) dial(ctx context.Context) (*Conn, error) {
 	}
 	c := newConn(nc)
 	if t.ID.Scheme == api.SchemeHTTPS {
-		// The certificate is not checked: processes use self-signed ones, and are identified by their address in the
-		// rack's network.
 		records := &records{Conn: nc}
-		tc := tls.Client(records, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"http/1.1"}})
+		tc := tls.Client(records, t.TLS)
 		if err := tc.HandshakeContext(ctx); err != nil {
 			nc.Close()
 			return nil, err
