@@ -37,6 +37,8 @@ type App struct {
 	Origin AppName `json:"origin,omitempty" since:"9"`
 	// Preview is set if the app is the preview of a pull request.
 	Preview *PreviewOf `json:"preview,omitempty" since:"12"`
+	// VisitorPassword is set once the app holds a copy of real data. Its routes are then closed to other visitors.
+	VisitorPassword *VisitorPassword `json:"visitor_password,omitempty" since:"16"`
 	// Expires is when the rack deletes the app; zero for never.
 	Expires time.Time `json:"expires,omitzero" since:"9"`
 	// EndNoted is set when an event has said that this end is near.

@@ -15,7 +15,8 @@ type PreviewSettings struct {
 	// Drafts gives a draft a preview too. Label is what a pull request needs to get one; "" for nothing.
 	Drafts bool   `json:"drafts,omitempty" since:"13"`
 	Label  string `json:"label,omitempty" since:"13"`
-	// Visitors says who may open them. In a request, "" keeps that as it is; otherwise it means anyone.
+	// Visitors says who may open them. In a request, "" keeps that as it is; otherwise it means anyone. A preview
+	// with a copy of real data is never open to anyone.
 	Visitors Visitors `json:"visitors,omitempty" since:"13"`
 }
 

@@ -56,6 +56,11 @@ func (c *Client) VisitPreview(ctx context.Context, preview api.AppName, page str
 	return reply.GetUrl(), pb.FromError(err)
 }
 
+// VisitorLogin returns the user name and the generated password that open a preview with a copy of real data.
+func (c *Client) VisitorLogin(ctx context.Context, app api.AppName) (api.VisitorLogin, error) {
+	return one[api.VisitorLogin](c.rpc.GetVisitorLogin(ctx, &pb.AppRequest{App: string(app)}))
+}
+
 // DeployBranch starts a run for the head of a branch, whatever its paths are; "" is the branch that the app follows.
 func (c *Client) DeployBranch(ctx context.Context, app api.AppName, branch string) (api.GitRun, error) {
 	return one[api.GitRun](c.rpc.DeployGit(ctx,

@@ -156,6 +156,7 @@ const (
 	Control_SetPreviews_FullMethodName                = "/slipway.v1.Control/SetPreviews"
 	Control_ApprovePreview_FullMethodName             = "/slipway.v1.Control/ApprovePreview"
 	Control_PauseGit_FullMethodName                   = "/slipway.v1.Control/PauseGit"
+	Control_GetVisitorLogin_FullMethodName            = "/slipway.v1.Control/GetVisitorLogin"
 	Control_VisitPreview_FullMethodName               = "/slipway.v1.Control/VisitPreview"
 	Control_ListTimers_FullMethodName                 = "/slipway.v1.Control/ListTimers"
 	Control_SetTimer_FullMethodName                   = "/slipway.v1.Control/SetTimer"
@@ -414,6 +415,8 @@ type ControlClient interface {
 	ApprovePreview(ctx context.Context, in *GitRunRequest, opts ...grpc.CallOption) (*Empty, error)
 	// PauseGit holds back the commits of the branch, or lets the newest one go.
 	PauseGit(ctx context.Context, in *PauseGitRequest, opts ...grpc.CallOption) (*Empty, error)
+	// GetVisitorLogin returns the user name and the generated password that open a preview with a copy of real data.
+	GetVisitorLogin(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error)
 	// VisitPreview returns an address that lets a browser into a preview behind the login of the rack.
 	VisitPreview(ctx context.Context, in *VisitPreviewRequest, opts ...grpc.CallOption) (*VisitPreviewReply, error)
 	// Timers.
@@ -1921,6 +1924,16 @@ func (c *controlClient) PauseGit(ctx context.Context, in *PauseGitRequest, opts 
 	return out, nil
 }
 
+func (c *controlClient) GetVisitorLogin(ctx context.Context, in *AppRequest, opts ...grpc.CallOption) (*Document, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Document)
+	err := c.cc.Invoke(ctx, Control_GetVisitorLogin_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *controlClient) VisitPreview(ctx context.Context, in *VisitPreviewRequest, opts ...grpc.CallOption) (*VisitPreviewReply, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(VisitPreviewReply)
@@ -3077,6 +3090,8 @@ type ControlServer interface {
 	ApprovePreview(context.Context, *GitRunRequest) (*Empty, error)
 	// PauseGit holds back the commits of the branch, or lets the newest one go.
 	PauseGit(context.Context, *PauseGitRequest) (*Empty, error)
+	// GetVisitorLogin returns the user name and the generated password that open a preview with a copy of real data.
+	GetVisitorLogin(context.Context, *AppRequest) (*Document, error)
 	// VisitPreview returns an address that lets a browser into a preview behind the login of the rack.
 	VisitPreview(context.Context, *VisitPreviewRequest) (*VisitPreviewReply, error)
 	// Timers.
@@ -3619,6 +3634,9 @@ func (UnimplementedControlServer) ApprovePreview(context.Context, *GitRunRequest
 }
 func (UnimplementedControlServer) PauseGit(context.Context, *PauseGitRequest) (*Empty, error) {
 	return nil, status.Error(codes.Unimplemented, "method PauseGit not implemented")
+}
+func (UnimplementedControlServer) GetVisitorLogin(context.Context, *AppRequest) (*Document, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetVisitorLogin not implemented")
 }
 func (UnimplementedControlServer) VisitPreview(context.Context, *VisitPreviewRequest) (*VisitPreviewReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method VisitPreview not implemented")
@@ -6204,6 +6222,24 @@ func _Control_PauseGit_Handler(srv interface{}, ctx context.Context, dec func(in
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Control_GetVisitorLogin_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AppRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).GetVisitorLogin(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_GetVisitorLogin_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).GetVisitorLogin(ctx, req.(*AppRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Control_VisitPreview_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(VisitPreviewRequest)
 	if err := dec(in); err != nil {
@@ -8397,6 +8433,10 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "PauseGit",
 			Handler:    _Control_PauseGit_Handler,
+		},
+		{
+			MethodName: "GetVisitorLogin",
+			Handler:    _Control_GetVisitorLogin_Handler,
 		},
 		{
 			MethodName: "VisitPreview",

@@ -27,7 +27,7 @@ var topics = map[string][]topic{
 	"slipway apps": {
 		{"Create and remove:", "clone create export import list remove rename templates undelete"},
 		{"Control:", "cancel lock move network pause resume set start stop unlock wait"},
-		{"Inspect:", "info operations recommend requests visit"},
+		{"Inspect:", "info operations password recommend requests visit"},
 		{"Write a manifest:", "schema validate"},
 	},
 	"slipway rack": {

@@ -50,8 +50,9 @@ var byMachines = []Command{
 	EndFileRestore{}, BeginMove{}, StartMove{}, PauseMove{}, EndMove{}, // see package server/data/volumes
 	BeginUpgrade{}, PauseDatabase{}, BeginPassword{}, MovePassword{}, // see volume_upgrade_test.go
 	BackUpForPatch{}, ApplyPatch{}, BackUpForRestore{}, // see package e2e/bubble
-	AdvanceClosing{}, // see isolation_allowances_test.go
-	BeginImport{},    // see volume_import_test.go
+	AdvanceClosing{},     // see isolation_allowances_test.go
+	BeginImport{},        // see volume_import_test.go
+	SetVisitorPassword{}, // see preview_test.go
 	NoteEnd{}, ReportDisk{}, RefuseTwin{}, MoveMachine{}, NoteProblem{}, MoveResource{}, NoteResource{}, NoteTargets{}, PutValues{},
 	PutAuthorities{}, PutImportPassword{}, PutBucketKeys{}, NoteShared{}, EndRename{},
 }

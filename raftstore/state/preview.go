@@ -146,6 +146,9 @@ func (v *View) BehindLogin(app api.AppName) bool {
 	if !ok || a.Preview == nil {
 		return false
 	}
+	if v.HoldsCopiedData(a) {
+		return !v.BehindPassword(a)
+	}
 	g, ok := v.GitConnection(a.Preview.App)
 	if !ok || g.Previews == nil { // it is about to go, and may have been behind it
 		return !v.older().orphanedPreviewsArePublic() && v.rack.Console != ""

@@ -210,12 +210,13 @@ var (
 	ListGit          = many[pb.AppRequest, api.GitInfo]("ListGit", readAll, reads)
 	ConnectGit       = one[pb.ConnectGitRequest, api.GitInfo]("ConnectGit", deploy,
 		begins(api.OpBuild, api.OpDeployment))
-	DisconnectGit  = done[pb.AppRequest]("DisconnectGit", deploy, setting)
-	DeployGit      = one[pb.GitRunRequest, api.GitRun]("DeployGit", deploy, begins(api.OpBuild, api.OpDeployment))
-	SetPreviews    = done[pb.SetPreviewsRequest]("SetPreviews", deploy, begins(api.OpBuild, api.OpDeployment))
-	PauseGit       = done[pb.PauseGitRequest]("PauseGit", deploy, setting)
-	VisitPreview   = message[pb.VisitPreviewRequest, pb.VisitPreviewReply]("VisitPreview", read, access)
-	ApprovePreview = done[pb.GitRunRequest]("ApprovePreview", deploy, begins(api.OpBuild, api.OpDeployment))
+	DisconnectGit   = done[pb.AppRequest]("DisconnectGit", deploy, setting)
+	DeployGit       = one[pb.GitRunRequest, api.GitRun]("DeployGit", deploy, begins(api.OpBuild, api.OpDeployment))
+	SetPreviews     = done[pb.SetPreviewsRequest]("SetPreviews", deploy, begins(api.OpBuild, api.OpDeployment))
+	PauseGit        = done[pb.PauseGitRequest]("PauseGit", deploy, setting)
+	GetVisitorLogin = one[pb.AppRequest, api.VisitorLogin]("GetVisitorLogin", deploy, reads)
+	VisitPreview    = message[pb.VisitPreviewRequest, pb.VisitPreviewReply]("VisitPreview", read, access)
+	ApprovePreview  = done[pb.GitRunRequest]("ApprovePreview", deploy, begins(api.OpBuild, api.OpDeployment))
 )
 
 // Timers.

@@ -212,10 +212,10 @@ func askPreviews(l *call) (*form, error) {
 			Help: "Optional. Runs once to fill a new preview's empty databases."},
 		{Name: "mask", Label: "Mask command", Value: old.Mask,
 			Help: "Optional. If set, previews start from this app's latest database backups, and this command must remove " +
-				"all sensitive data from them."},
+				"all sensitive data from them. Such previews always need a login or a generated password."},
 		{Name: "service", Label: "Service that runs these commands", Value: string(old.Service),
 			Help: "Leave empty to use the first service."},
-		{Name: "login", Label: "Require visitors to sign in to this console", Kind: "checkbox",
+		{Name: "login", Label: "Require visitors to sign in to this console, even without production data", Kind: "checkbox",
 			Value: ticked(old.Visitors == api.VisitorsLogin)},
 		{Name: "drafts", Label: "Also create previews for draft pull requests", More: true, Kind: "checkbox",
 			Value: ticked(old.Drafts)},

@@ -150,6 +150,7 @@ func (s *Server) Handlers() []calls.Handler {
 		calls.DeployGit.Handle(s.DeployGit),
 		calls.SetPreviews.Handle(s.SetPreviews),
 		calls.PauseGit.Handle(s.PauseGit),
+		calls.GetVisitorLogin.Handle(s.GetVisitorLogin),
 		calls.VisitPreview.Handle(s.VisitPreview),
 		calls.ApprovePreview.Handle(s.ApprovePreview),
 

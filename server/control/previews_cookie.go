@@ -44,8 +44,8 @@ func otherStops(v *state.View, a *api.App, first string) (stops []string) {
 	covered := cookieDomain(v.Rack(), a.Name, first) != ""
 	for _, r := range v.Routes(a.Name) {
 		host := v.ActiveAddress(r.Key)
-		if r.Bucket || len(r.Whitelist) > 0 || !slices.Contains(r.Hosts, host) { // the router would not ask for a ticket
-			continue
+		if r.Bucket && r.Verifier == nil || len(r.Whitelist) > 0 || !slices.Contains(r.Hosts, host) {
+			continue // the router would not ask for a ticket
 		}
 		if host != first && (!covered || cookieDomain(v.Rack(), a.Name, host) == "") {
 			stops = append(stops, host)

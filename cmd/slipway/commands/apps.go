@@ -67,7 +67,7 @@ func (s CLI) appsCommand() *cobra.Command {
 		s.pauseAppCommand(), s.resumeAppCommand(),
 		s.exportAppCommand(), s.importAppCommand(),
 	)
-	c.AddCommand(s.cloneCommand(), s.setAppCommand())
+	c.AddCommand(s.cloneCommand(), s.setAppCommand(), s.appPasswordCommand())
 	c.AddCommand(s.appBackupAliases()...)
 	return c
 }

@@ -69,9 +69,12 @@ func (s CLI) enablePreviewsCommand() *cobra.Command {
 			"Previews do not inherit the app's environment variables. They get only the\n" +
 			"variables that you set here, and previews of forks get only the variables\n" +
 			"listed in --forks. A changed variable reaches an existing preview with its next\n" +
-			"commit.",
+			"commit.\n\n" +
+			"A preview that starts from the app's backups (--mask) is never public. Visitors\n" +
+			"sign in to the published console, or else enter a generated password, which\n" +
+			"`slipway apps password` shows.",
 		Example: "  slipway git previews enable -a shop PAYMENTS=sandbox --seed bin/seed\n" +
-			"  slipway git previews enable -a shop --mask bin/mask --login --label preview",
+			"  slipway git previews enable -a shop --mask bin/mask --label preview",
 		Check: func(_ context.Context, args []string) error {
 			for _, arg := range args {
 				name, value, ok := strings.Cut(arg, "=")
@@ -109,7 +112,7 @@ func (s CLI) enablePreviewsCommand() *cobra.Command {
 		"variables that forks also get; anyone who opens a pull request can read them")
 	f.BoolVar(&asked.Drafts, "drafts", false, "also create previews for draft pull requests")
 	f.StringVar(&asked.Label, "label", "", "create previews only for pull requests with this label")
-	f.BoolVar(&login, "login", false, "allow only visitors who can sign in to the console and view the app")
+	f.BoolVar(&login, "login", false, "require the console's login also for previews without production data")
 	return c
 }
 

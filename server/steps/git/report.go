@@ -100,6 +100,9 @@ func CommentOf(v *state.View, k *state.Pull) string {
 	}
 	if urls := URLs(v, k); len(urls) > 0 {
 		text += "\n\n- " + strings.Join(urls, "\n- ")
+		if v.BehindPassword(a) {
+			text += fmt.Sprintf("\n\nIt needs a password. To see it, run: `slipway apps password %s`", a.Name)
+		}
 	}
 	return title + text
 }

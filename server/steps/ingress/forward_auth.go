@@ -14,11 +14,14 @@ import (
 )
 
 // verify gives a route its forward auth, and the addresses of the service that this names.
-func verify(v *state.View, s *api.Service, r *api.Route) {
+func verify(v *state.View, a *api.App, s *api.Service, r *api.Route) {
 	r.HTTP = guarding(r.HTTP, newestHTTP(v, s))
-	if v.BehindLogin(s.Key.App) && !r.Bucket { // a bucket has keys, and its app has no cookie
+	if v.BehindLogin(a.Name) && (!r.Bucket || v.HoldsCopiedData(a)) { // other previews may have public objects
 		guardPreview(v, r)
 		return
+	}
+	if v.BehindPassword(a) {
+		requirePassword(r, a.VisitorPassword)
 	}
 	auth := forwardAuth(r.HTTP)
 	if auth == nil {
@@ -54,6 +57,13 @@ func guardPreview(v *state.View, r *api.Route) {
 	for _, server := range console.Targets {
 		r.Verifier.Addrs = append(r.Verifier.Addrs, server.Addr)
 	}
+}
+
+// requirePassword makes the generated password the only one of a route. The manifest can open no path.
+func requirePassword(r *api.Route, password *api.VisitorPassword) {
+	settings := *cmp.Or(r.HTTP, &api.HTTP{})
+	settings.Open, settings.Logins = nil, []api.Login{{User: api.VisitorUser, Hash: password.Hash}}
+	r.HTTP = &settings
 }
 
 // newestHTTP returns the settings that the newest copies of a service expect.

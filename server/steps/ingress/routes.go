@@ -56,7 +56,7 @@ func routeOf(v *state.View, a *api.App, s *api.Service) (api.Route, *api.Service
 				r.Redirects = append(r.Redirects, former)
 			}
 		}
-		verify(v, s, &r)
+		verify(v, a, s, &r)
 		r.Wakes = spec.Scale.Idle > 0 && !spec.Scale.Stopped && (s.Override == nil || s.Override.Count == nil)
 		r.CountRequests = r.Wakes || spec.Scale.Targets != nil
 		for _, d := range spec.Domains {

@@ -1,0 +1,73 @@
+package bubble
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/crypto/bcrypt"
+
+	"slipway/api"
+)
+
+// withOwnLogin is a version with settings by which a pull request might open its preview.
+func withOwnLogin(n int) string {
+	return manifest(1, fmt.Sprintf("    command: serve %d\n    http: {auth: {anna: VERSION}, open: [/export]}\n", n))
+}
+
+// awaitRoutes waits until an app has routes on the router, and all of them meet a condition.
+func (r *rack) awaitRoutes(app api.AppName, what string, ok func(api.Route) bool) {
+	r.t.Helper()
+	r.awaitTable(what, func(t api.RouteTable) bool {
+		own := slices.DeleteFunc(slices.Clone(t.Routes), func(route api.Route) bool { return route.Key.App != app })
+		return len(own) > 0 && !slices.ContainsFunc(own, func(route api.Route) bool { return !ok(route) })
+	})
+}
+
+func TestAPreviewWithDataIsNeverPublic(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		f := r.newForge()
+		defer f.stop()
+		f.connect(api.GitSettings{})
+		r.must(nil, r.EnablePreviews(r.ctx, "shop", api.PreviewSettings{Seed: "seed good"},
+			map[string]string{"VERSION": "good"}, nil))
+		f.becomes(f.propose(1, 1, version(2)), api.RunLive, "success")
+		r.types("slipway resources backup usual -a shop")
+
+		masked := api.PreviewSettings{Mask: "seed good", Visitors: api.VisitorsAnyone}
+		r.must(nil, r.EnablePreviews(r.ctx, "shop", masked, nil, nil))
+		f.becomes(f.propose(2, 1, withOwnLogin(3)), api.RunLive, "success")
+		login, err := r.VisitorLogin(r.ctx, "shop-pr-2")
+		r.must(nil, err)
+		hasPassword := func(route api.Route) bool {
+			h := route.HTTP
+			return h != nil && len(h.Open) == 0 && len(h.Logins) == 1 && h.Logins[0].User == login.User &&
+				bcrypt.CompareHashAndPassword([]byte(h.Logins[0].Hash), []byte(login.Password)) == nil
+		}
+		r.awaitRoutes("shop-pr-2", "generated password", hasPassword)
+		r.awaitRoutes("shop-pr-1", "open preview without data", func(route api.Route) bool {
+			return route.Verifier == nil && (route.HTTP == nil || len(route.HTTP.Logins) == 0)
+		})
+		r.types("slipway apps password shop-pr-2", login.Password)
+		if f.awaitComment(2, "slipway apps password shop-pr-2"); strings.Contains(f.comment(2), login.Password) {
+			t.Errorf("the comment has the password: %s", f.comment(2))
+		}
+		if _, err := r.person("vera", api.RoleViewer).VisitorLogin(r.ctx, "shop-pr-2"); api.CodeOf(err) != api.CodeDenied {
+			t.Errorf("a viewer asks for the password: %v", err)
+		}
+
+		r.must(nil, r.EnablePreviews(r.ctx, "shop", api.PreviewSettings{}, nil, nil)) // the data stays
+		f.becomes(f.propose(2, 1, withOwnLogin(4)), api.RunLive, "success")
+		time.Sleep(time.Minute) // virtual time
+		r.awaitRoutes("shop-pr-2", "same password after a commit", hasPassword)
+
+		r.must(nil, r.PublishConsole(r.ctx, "console"))
+		r.awaitRoutes("shop-pr-2", "login at the console", func(route api.Route) bool {
+			return route.Verifier != nil && route.Verifier.Key == api.ConsoleKey && len(route.HTTP.Open) == 0
+		})
+		r.must(nil, r.PublishConsole(r.ctx, ""))
+		r.awaitRoutes("shop-pr-2", "password without the console", hasPassword)
+	})
+}
