@@ -34,6 +34,7 @@ func TestAPreviewWithDataIsNeverPublic(t *testing.T) {
 		r.must(nil, r.EnablePreviews(r.ctx, "shop", api.PreviewSettings{Seed: "seed good"},
 			map[string]string{"VERSION": "good"}, nil))
 		f.becomes(f.propose(1, 1, version(2)), api.RunLive, "success")
+		r.deployImages("shop", version(1), "web", "uploads", "resource-usual") // the mask command runs in these
 		r.types("slipway resources backup usual -a shop")
 
 		masked := api.PreviewSettings{Mask: "seed good", Visitors: api.VisitorsAnyone}
