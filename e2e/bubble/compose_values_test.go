@@ -65,11 +65,18 @@ func TestTheValuesOfAComposeFileStayWithItsBuild(t *testing.T) {
 		r.must(r.Promote(r.ctx, "shop", ""))
 		runs("shop", "one")
 
-		r.types("slipway apps clone shop --name copy")
-		runs("copy", "one")
+		// Clones and promotions copy images, which only an imported build has here.
+		env, _, err := r.Env(r.ctx, "shop", "v2")
+		r.must(nil, err)
+		r.must(r.CreateApp(r.ctx, "origin"))
+		r.must(r.SetEnv(r.ctx, "origin", client.EnvChange{Set: env}))
+		r.deployImages("origin", r.liveManifest("shop"), "web", "worker")
+		r.types("slipway apps clone origin --name staging")
+		runs("staging", "one")
 
 		r.must(r.CreateApp(r.ctx, "live"))
-		r.must(r.PromoteFrom(r.ctx, "live", "shop", false))
+		r.importImages("live", "services: {web: {image: app}, worker: {image: app}}\n", "web", "worker") // for the nodes
+		r.must(r.PromoteFrom(r.ctx, "live", "origin", false))
 		r.await("the promotion", time.Minute, func() bool {
 			info, err := r.App(r.ctx, "live")
 			return err == nil && info.Release != ""
