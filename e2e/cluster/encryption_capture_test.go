@@ -25,7 +25,8 @@ const capturedApp = `resources:
   db: {type: postgres, options: {version: "15", cpu: 50, mem: 128, durable: true}}
   cache: {type: redis, options: {version: "7", cpu: 20, mem: 32}}
 services:
-  web: {build: ., agent: true, port: 8000, resources: [db], scale: {cpu: 20, memory: 32}}
+  web: {build: ., port: 8000, resources: [db], scale: {count: 1, cpu: 20, memory: 32}}
+  each: {build: ., agent: true, port: 8000, internal: true, scale: {cpu: 20, memory: 32}}
   client:
     image: redis:7
     agent: true
@@ -129,12 +130,12 @@ func (r *rack) markedTraffic(one, two *rig.Part) map[string]func(marker string) 
 	}
 	return map[string]func(string){
 		"a call between processes": func(marker string) {
-			exec("web", one, "/testapp", "get", "http://"+r.awaitCopy("web", two).Addr+":8000/?"+many(marker))
+			exec("each", one, "/testapp", "get", "http://"+r.awaitCopy("each", two).Addr+":8000/?"+many(marker))
 		},
 		"a request through a router": func(marker string) {
-			for range 20 { // the router chooses a copy for each
-				answer, err := rig.HTTP(two.Host.Addr().String()).Get("https://web.shop." + rig.Domain + "/?" +
-					many(marker)[:markedSize/3])
+			for _, node := range slices.Repeat([]*rig.Part{one, two}, 4) { // one of them does not have the copy
+				answer, err := rig.HTTP(node.Host.Addr().String()).Get("https://web.shop." + rig.Domain + "/?" +
+					many(marker)[:markedSize/4])
 				r.must(err)
 				_, err = io.Copy(io.Discard, answer.Body)
 				r.must(err)
@@ -143,7 +144,7 @@ func (r *rack) markedTraffic(one, two *rig.Part) map[string]func(marker string) 
 		},
 		"a Redis command": func(marker string) {
 			for _, node := range []*rig.Part{one, two} {
-				const set = `redis-cli --no-auth-warning -u "$CACHE_URL" set note "$0"`
+				const set = `redis-cli --no-auth-warning -u "redis://default:${CACHE_URL#*://*:}" set note "$0"`
 				if out := exec("client", node, "sh", "-c", set, many(marker)); !strings.Contains(out, "OK") {
 					r.T.Fatalf("Redis answers %s", out)
 				}
