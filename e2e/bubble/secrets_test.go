@@ -74,6 +74,7 @@ var notSearched = map[string]string{
 	"VisitPreview":     "it returns a link to a preview",
 	"GetKeptRelease":   "it is about Slipway's own programs",
 	"ReadReleaseFile":  "it is about Slipway's own programs",
+	"FindDomains":      "it looks up the host names that its caller gives",
 	"GetTemplate":      "templates come with Slipway or from a catalogue",
 	"GetArchive":       "a rack in a bubble keeps no archives",
 	"FindPoint":        "a rack in a bubble keeps no archives",
@@ -91,6 +92,9 @@ func TestSecretsAreShownOnlyToThoseWhoMayReadThem(t *testing.T) {
 		secrets := slices.Concat(r.plantInShop(), r.plantInRack(), []string{planted, "TOPSECRET", "$2a$"})
 		r.plantInSources(f)
 		wait(3 * time.Minute) // for timers and troubles
+		r.storesNone(planted)
+		r.printSecrets() // the last lines of a process are stored as it printed them
+		wait(time.Minute)
 		apps := []api.AppName{"shop", "compose", "git", "git-pr-1"}
 
 		viewer := r.search("a viewer", client.NewToken{Name: "vera", Role: api.RoleViewer}, apps, secrets)
@@ -105,7 +109,6 @@ func TestSecretsAreShownOnlyToThoseWhoMayReadThem(t *testing.T) {
 		r.must(r.CreateTeam(r.ctx, api.Team{Name: "blue"}))
 		r.search("another team", client.NewToken{Name: "bob", Role: api.RoleDeployer, Teams: []api.TeamName{"blue"}},
 			apps, secrets)
-		r.storesNone(planted)
 	})
 }
 
@@ -119,11 +122,8 @@ func (r *rack) plantInShop() []string {
 	succeeded(r, r.deployDockerfile("shop", secretive, map[string]string{"GIVEN": planted + "_given"}))
 	generated := r.getsRealValues(planted + "_health")
 
-	r.must(r.Run(r.ctx, "shop", client.Run{Service: "web", Command: []string{"print", "API_TOKEN"}, Detach: true}))
-	r.must(r.Run(r.ctx, "shop", client.Run{Service: "web", Command: []string{"print", "DB_URL"}, Detach: true}))
 	r.must(r.Run(r.ctx, "shop", client.Run{Service: "web", Command: []string{"print", planted}, Detach: true,
 		Env: map[string]string{"ONCE": planted + "_run"}}))
-	r.must(r.RunJob(r.ctx, "shop", api.JobRequest{Name: "report", Env: map[string]string{"JOB_TOKEN": planted + "_job"}}))
 	r.types("slipway apps backup shop --name one")
 	if d := r.set("shop", map[string]string{"HEALTH": planted + "_wrong", "MODE": "sick"}); d.Status == api.DeploySucceeded {
 		r.t.Fatal("a release that fails its health check is live")
@@ -131,6 +131,13 @@ func (r *rack) plantInShop() []string {
 	r.must(r.Propose(r.ctx, "shop", api.ProposedChange{Kind: api.ProposeVariables,
 		Set: map[string]string{"HEALTH": planted + "_proposed", "LABEL": planted + "_proposed_label"}}))
 	return []string{generated}
+}
+
+// printSecrets lets processes of shop write secrets to their logs.
+func (r *rack) printSecrets() {
+	r.must(r.Run(r.ctx, "shop", client.Run{Service: "web", Command: []string{"print", "API_TOKEN"}, Detach: true}))
+	r.must(r.Run(r.ctx, "shop", client.Run{Service: "web", Command: []string{"print", "DB_URL"}, Detach: true}))
+	r.must(r.RunJob(r.ctx, "shop", api.JobRequest{Name: "report", Env: map[string]string{"JOB_TOKEN": planted + "_job"}}))
 }
 
 // deployDockerfile deploys a manifest with a source that has a Dockerfile.
@@ -195,7 +202,8 @@ func (r *rack) plantInRack() []string {
 	r.must(nil, os.WriteFile(dir+"/cert", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), 0o600))
 	r.must(nil, os.WriteFile(dir+"/key", key, 0o600))
 	r.types("slipway rack certs import " + dir + "/cert " + dir + "/key")
-	return []string{hook, awsfake.SecretKey, strings.Split(string(key), "\n")[1]}
+	// The key of the fake AWS is an everyday word, so it counts only as a whole value.
+	return []string{hook, `:"` + awsfake.SecretKey + `"`, strings.Split(string(key), "\n")[1]}
 }
 
 // plantInSources deploys a Compose file with its env files, and a repository with a preview.
