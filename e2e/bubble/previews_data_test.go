@@ -10,6 +10,8 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"slipway/api"
+	"slipway/runtime"
+	"slipway/runtime/fake"
 )
 
 // withOwnLogin is a version with settings by which a pull request might open its preview.
@@ -26,15 +28,31 @@ func (r *rack) awaitRoutes(app api.AppName, what string, ok func(api.Route) bool
 	})
 }
 
+// deployForPreview deploys shop from images that the rack can copy into a preview, where they run the mask command.
+func (r *rack) deployForPreview(preview string) {
+	r.t.Helper()
+	services := []string{"web", "uploads", "resource-usual"}
+	for _, image := range r.importImages("shop", version(1), services...).Images {
+		image.Repository = preview
+		r.machines["n1"].engine.AddImage(image.Ref(),
+			fake.Image{Program: program, Info: runtime.ImageInfo{Entrypoint: []string{"/app"}}})
+	}
+	r.deployImages("shop", version(1), services...)
+}
+
 func TestAPreviewWithDataIsNeverPublic(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		f := r.newForge()
 		defer f.stop()
-		f.connect(api.GitSettings{})
+		r.must(r.CreateApp(r.ctx, "shop"))
+		r.deployForPreview("shop-pr-2") // the database keeps this image
+		first := f.push(version(1))
+		r.must(r.ConnectGit(r.ctx, "shop", api.GitSettings{Repository: "acme/shop"}, ""))
+		f.becomes(first, api.RunLive, "success")
 		r.must(nil, r.EnablePreviews(r.ctx, "shop", api.PreviewSettings{Seed: "seed good"},
 			map[string]string{"VERSION": "good"}, nil))
 		f.becomes(f.propose(1, 1, version(2)), api.RunLive, "success")
-		r.deployImages("shop", version(1), "web", "uploads", "resource-usual") // the mask command runs in these
+		r.deployForPreview("shop-pr-2")
 		r.types("slipway resources backup usual -a shop")
 
 		masked := api.PreviewSettings{Mask: "seed good", Visitors: api.VisitorsAnyone}
