@@ -274,6 +274,9 @@ func (o older) encryptionIsOptional() bool { return o < FormatV07 }
 // The builds of all teams use every registry login, and an app that moves keeps using the private images it has pulled.
 func (o older) loginsServeAllTeams() bool { return o < FormatV07 }
 
+// A preview with a copy of real data needs a login only if its settings say so.
+func (o older) previewsWithDataAreOpen() bool { return o < FormatV07 }
+
 // A rollback keeps the number of copies, even if they then write to one volume without permission.
 func (o older) rollbacksKeepWriters() bool { return o < FormatV07 }
 

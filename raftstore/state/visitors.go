@@ -37,7 +37,7 @@ func (v *View) HoldsCopiedData(a *api.App) bool {
 	switch {
 	case a.VisitorPassword != nil:
 		return true
-	case a.Preview == nil || v.Format() < FormatV07:
+	case a.Preview == nil || v.older().previewsWithDataAreOpen():
 		return false
 	}
 	return a.Preview.Stage == api.PreviewUnmasked || slices.ContainsFunc(v.Volumes(a.Name), wasFilled)

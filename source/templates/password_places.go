@@ -78,7 +78,8 @@ func (p *project) texts() iter.Seq2[*node, string] {
 			flag = ""
 			for _, item := range n.items() {
 				walk(item, flag)
-				if flag = ""; item.is(yaml.ScalarNode) && flagOnly.MatchString(item.Value) {
+				flag = ""
+				if item.is(yaml.ScalarNode) && flagOnly.MatchString(item.Value) {
 					flag = " " + item.Value + " "
 				}
 			}

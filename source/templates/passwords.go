@@ -35,7 +35,8 @@ type passwords struct {
 // becomes a required variable. It returns an error for a password that the template has only as a hash.
 func (p *project) replacePasswords(template, set map[string]string) error {
 	w := &passwords{project: p, template: template, set: set, found: map[string]*published{}}
-	if w.find(); len(w.found) > publishedMax {
+	w.find()
+	if len(w.found) > publishedMax {
 		return fmt.Errorf("it publishes more than %d passwords", publishedMax)
 	}
 	maps.DeleteFunc(w.found, w.isBuiltIntoClient)
