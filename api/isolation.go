@@ -14,8 +14,8 @@ func (n *Node) NoIsolation() string { return n.Attributes[AttributeNoIsolation] 
 // Allowance lets another app call every port of a service, although no manifest says so. It comes from an upgrade or
 // from an admin. It has no effect while the service has an allow list, or while the caller is confined.
 type Allowance struct {
-	From    AppName     `json:"from" since:"16"`
-	Service ServiceName `json:"service" since:"16"`
+	From    AppName     `json:"from,omitzero" since:"16"`
+	Service ServiceName `json:"service,omitzero" since:"16"`
 }
 
 // Network says which apps may call each other, and which have done so.

@@ -123,7 +123,8 @@ func ruleOf(p *isolation.Policy, k api.ServiceKey, n numbers) rule {
 	}
 	if app.Team != "" {
 		r.owner = n.ofTeam(app.Team)
-		if r.team = r.owner; r.confined {
+		r.team = r.owner
+		if r.confined {
 			r.team = n.ofTeam("") // a number that may call nothing
 		}
 	}
