@@ -7,9 +7,9 @@ const VisitorUser = "visitor"
 // visitors cannot sign in at the console.
 type VisitorPassword struct {
 	// Hash is its bcrypt hash, which the routers get.
-	Hash string `json:"hash" since:"16"`
+	Hash string `json:"hash,omitzero" since:"16"`
 	// Sealed is the password, encrypted with the rack's keyring.
-	Sealed []byte `json:"sealed" since:"16"`
+	Sealed []byte `json:"sealed,omitzero" since:"16"`
 }
 
 // VisitorLogin is what a visitor enters to open an app that has a VisitorPassword.

@@ -214,7 +214,8 @@ func TestOnlyARackOfOneMachineFollowsItsAddress(t *testing.T) {
 			}
 		}
 		for i := range 2 {
-			node := api.Node{ID: api.NodeID(fmt.Sprint("n", i)), Name: "node", Capacity: api.Amount{CPU: 1, Memory: 1}}
+			node := api.Node{ID: api.NodeID(fmt.Sprint("n", i)), Name: "node", Capacity: api.Amount{CPU: 1, Memory: 1},
+				Attributes: map[string]string{api.AttributeLevel: api.CurrentLevel.String()}}
 			only.propose(t, state.RegisterNode{Node: node})
 		}
 		only.end()

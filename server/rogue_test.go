@@ -238,7 +238,8 @@ func TestRogues(t *testing.T) {
 	m := start(t, cfg)
 	<-m.Ready()
 	for _, cmd := range []state.Command{
-		state.RegisterNode{Node: api.Node{ID: "gone", Name: "gone", Capacity: api.Amount{CPU: 1, Memory: 1}}},
+		state.RegisterNode{Node: api.Node{ID: "gone", Name: "gone", Capacity: api.Amount{CPU: 1, Memory: 1},
+			Attributes: map[string]string{api.AttributeLevel: api.CurrentLevel.String()}}},
 		state.SetNodeStatus{Node: "gone", Status: api.NodeDown, Reason: "test"}, state.RemoveNode{Node: "gone"},
 		state.PutServer{Server: api.Server{ID: "gone", Raft: "192.0.2.1:1", Formats: state.Formats()}}, state.RemoveServer{ID: "gone"},
 	} {

@@ -40,8 +40,8 @@ func (m ManifestFile) replacesWithVariables(s *source, name string, exposed []ex
 }
 
 // delivers reports whether a service does not need to read a variable from a file in its image. That holds if the
-// service gets the variable, or if the variable is there for the Compose file. A variable for the pages that a framework
-// builds must be a build argument.
+// service gets the variable, or if the variable is there for the Compose file. A variable for the pages that a
+// framework builds must be a build argument.
 func (m ManifestFile) delivers(variable string, s *manifest.Service) bool {
 	if secretfiles.IsPublicVariable(variable) {
 		return slices.ContainsFunc(s.Spec.Build.Args, func(arg string) bool {

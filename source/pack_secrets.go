@@ -135,7 +135,8 @@ func (f secretFile) fateIn(images []*image) (most recipe.Fate, exposed []exposed
 		for _, alias := range f.aliases { // COPY follows a link that it names, and copies any other as a link
 			fate = max(fate, min(i.fateOf(alias), recipe.BuildOnly))
 		}
-		if most = max(most, fate); fate == recipe.Swept {
+		most = max(most, fate)
+		if fate == recipe.Swept {
 			exposed = append(exposed, exposedFile{f.name, i})
 		}
 	}

@@ -30,7 +30,8 @@ func (e Encryption) checkConnected() error {
 		if id == e.Self || other.Down || other.Silent {
 			continue
 		}
-		if alone = false; own.Reaches(id) {
+		alone = false
+		if own.Reaches(id) {
 			return nil
 		}
 	}

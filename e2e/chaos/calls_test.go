@@ -59,6 +59,7 @@ func prepare(key string) []state.Command {
 	case "label":
 		return []state.Command{state.RegisterNode{Node: api.Node{
 			ID: api.NodeID(key), Name: key, Addr: "10.0.0.1", BootID: "1", Capacity: api.Amount{CPU: 1000, Memory: api.GiB},
+			Attributes: map[string]string{api.AttributeLevel: api.CurrentLevel.String()},
 		}}}
 	case "scale", "deploy":
 		out := []state.Command{state.CreateApp{App: api.App{Name: api.AppName(key)}}}

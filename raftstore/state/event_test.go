@@ -40,7 +40,7 @@ var byMachines = []Command{
 	BeginAWSMove{}, AdvanceAppOperation{}, FailAppOperation{}, EndAppOperation{}, // see package e2e/bubble
 	PutRehearsal{}, RenewPerson{}, SweepLogins{},
 	MoveFloating{}, NoteRecords{}, ReportEdge{}, // see package server/steps/edge
-	RecordMemory{}, MarkDefaults{},
+	RecordMemory{}, MarkDefaults{}, SealTexts{},
 	RecordRepairs{}, SetUnowned{}, // see testdata/repair.txt
 	ReportWireGuard{}, DefaultEncryption{},
 	ReportPaths{}, ShutDownNode{}, SetConditions{}, MarkSilent{}, LoseProcesses{}, DisplaceCopies{}, ReinstateCopies{},

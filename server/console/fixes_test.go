@@ -35,7 +35,8 @@ func TestATroubleHasTheButtonThatFixesIt(t *testing.T) {
 		{"Roll back to v11;Add memory;",
 			api.Trouble{Kind: api.TroubleService, Object: "web", Reason: api.ReasonOutOfMemory, Undo: back}},
 		{"Restart;", api.Trouble{Kind: api.TroubleService, Object: "web", Reason: api.ReasonUnhealthy}},
-		{"Set port;", api.Trouble{Kind: api.TroublePort, Object: "web"}},
+		{"Set port;", api.Trouble{Kind: api.TroublePort, Object: "web", State: "wrong"}},
+		{"", api.Trouble{Kind: api.TroublePort, Object: "shop/protection", State: "unprotected"}},
 		{"Run again;", api.Trouble{Kind: api.TroubleTimer, Object: "invoices", State: "failed"}},
 		{"Back up now;", api.Trouble{Kind: api.TroubleBackup, Object: "database", State: "late"}},
 		{"", api.Trouble{Kind: api.TroubleBackup, Object: "web", State: "late"}},
@@ -81,7 +82,8 @@ func TestButtonsFollowTheRoleForEachApp(t *testing.T) {
 	f.tokens = map[string]api.Token{"admin": {Role: api.RoleDeployer, Apps: []api.AppName{"shop", "blog"},
 		Also: []api.Access{{Role: api.RoleViewer}}}}
 	f.listed = []api.AppInfo{{Name: "shop", Role: api.RoleViewer}, {Name: "blog", Role: api.RoleDeployer}}
-	f.troubles = []api.Trouble{{App: "shop", Kind: api.TroublePort}, {App: "blog", Kind: api.TroublePort}}
+	f.troubles = []api.Trouble{{App: "shop", Kind: api.TroublePort, State: "wrong"},
+		{App: "blog", Kind: api.TroublePort, State: "wrong"}}
 	if _, addresses := fixesOn(u, ""); len(addresses) != 1 || !strings.HasPrefix(addresses[0], "apps/blog/") {
 		t.Errorf("the buttons lead to %q", addresses)
 	}

@@ -103,7 +103,7 @@ func racingStoreOn(t *testing.T, f *fixture, adapt ...func(*control.Config)) (*r
 	var mint sync.Mutex
 	n := uint64(0)
 	cfg := control.Config{
-		Store: r, Keyring: keys, Callers: &caller{name: "ann"}, Scheduler: server.Planner{},
+		Store: r, Keyring: keys, Callers: &caller{name: "ann"}, Scheduler: server.Planner{}, Agents: metricNodes{},
 		Rand: func() uint64 { mint.Lock(); defer mint.Unlock(); n++; return n },
 		Now:  func() time.Time { return now }, Log: slog.New(slog.DiscardHandler),
 	}

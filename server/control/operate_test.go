@@ -60,7 +60,8 @@ func (c *caller) NewToken() (string, []byte) {
 
 func (f *fixture) server(c *caller) *control.Server {
 	return control.New(control.Config{
-		Store: f, Callers: c, Scheduler: server.Planner{}, Rand: func() uint64 { return f.View().Index() }, Now: func() time.Time { return now },
+		Agents: metricNodes{},
+		Store:  f, Callers: c, Scheduler: server.Planner{}, Rand: func() uint64 { return f.View().Index() }, Now: func() time.Time { return now },
 	})
 }
 

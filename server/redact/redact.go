@@ -143,7 +143,8 @@ func (a *answer) document(doc []byte, of reflect.Type) ([]byte, error) {
 		return nil, err
 	}
 	w := walker{text: a.text}
-	if w.walk(value, []api.AppName{a.app}); !w.changed || w.err != nil {
+	w.walk(value, []api.AppName{a.app})
+	if !w.changed || w.err != nil {
 		return doc, w.err
 	}
 	return pb.Marshal(value.Interface()), nil

@@ -84,8 +84,8 @@ func fieldsByService(specs []api.ServiceSpec) map[api.ServiceName]map[string]str
 	return out
 }
 
-// withoutHashes returns a service without the hashes of the passwords in variables, which would let a reader guess them.
-// Their salt differs in every release anyway.
+// withoutHashes returns a service without the hashes of the passwords in variables, which would let a reader guess
+// them. Their salt differs in every release anyway.
 func withoutHashes(spec api.ServiceSpec) api.ServiceSpec {
 	if spec.HTTP == nil {
 		return spec

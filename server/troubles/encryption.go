@@ -105,14 +105,14 @@ func (s *search) untestable(nodes []*api.Node) (lines []string) {
 			slow = append(slow, nodeName(n))
 		}
 	}
-	note := func(names []string, text string) {
+	add := func(names []string, text string) {
 		if len(names) > 0 {
 			lines = append(lines, fmt.Sprintf(text, some(names)))
 		}
 	}
-	note(away, "the rack cannot test the connection to %s; start or remove each of these nodes")
-	note(old, "the agent is too old on %s; upgrade it")
-	note(slow, "the kernel has no WireGuard on %s; upgrade it, or use the slower wireguard-go: slipway rack encrypt on")
+	add(away, "the rack cannot test the connection to %s; start or remove each of these nodes")
+	add(old, "the agent is too old on %s; upgrade it")
+	add(slow, "the kernel has no WireGuard on %s; upgrade it, or use the slower wireguard-go: slipway rack encrypt on")
 	if app, claim := s.v.WireGuardPortUser(); app != "" {
 		lines = append(lines, fmt.Sprintf("app %s uses %s; give it another port, or start the agents with "+
 			"--wireguard-addr :PORT", app, claim))

@@ -185,7 +185,8 @@ func (c *converter) readLabelFile(path string) map[string]string {
 	labels := parseRaw(text)
 	for key, value := range labels {
 		value = strings.TrimSpace(value)
-		if labels[key] = strings.Trim(value, "'"); !strings.HasPrefix(value, "'") {
+		labels[key] = strings.Trim(value, "'")
+		if !strings.HasPrefix(value, "'") {
 			labels[key] = c.vars.marked(strings.Trim(value, `"`))
 		}
 	}

@@ -52,7 +52,9 @@ func (c *converter) readCaddy(g *guard, labels map[string]string) {
 	}
 	for _, site := range sortedKeys(sites) {
 		address := c.vars.value(labels[site])
-		proxies := slices.ContainsFunc(sites[site], func(d directive) bool { return slices.Contains(d.path, "reverse_proxy") })
+		proxies := slices.ContainsFunc(sites[site], func(d directive) bool {
+			return slices.Contains(d.path, "reverse_proxy")
+		})
 		if !proxies && (address == "" || strings.HasPrefix(address, "(")) { // global options, or a snippet
 			continue
 		}

@@ -159,10 +159,12 @@ func (t *traefik) route(protocol, name string) *route {
 		r.host = m[1]
 	}
 	if narrowRule.MatchString(r.rule) {
-		r.narrowed = append(r.narrowed, gap{label: prefix + ".rule", why: "lets only some requests through", needs: byAnything})
+		r.narrowed = append(r.narrowed,
+			gap{label: prefix + ".rule", why: "lets only some requests through", needs: byAnything})
 	}
 	t.readEntrypoints(r, prefix+".entrypoints")
-	if options := t.vars.value(t.labels[prefix+".tls.options"]); options != "" && !strings.HasPrefix(options+"@", "default@") {
+	options := t.vars.value(t.labels[prefix+".tls.options"])
+	if options != "" && !strings.HasPrefix(options+"@", "default@") {
 		r.cannot(prefix+".tls.options", byAnything, "may ask for client certificates")
 	}
 	t.readMiddlewares(r, protocol, prefix+".middlewares", t.labels[prefix+".middlewares"])

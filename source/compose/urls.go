@@ -41,7 +41,8 @@ func (c *converter) findSites() map[string]site {
 			}
 		}
 		found.needed = found.needed || found.wanted && c.memory.urls[name] != ""
-		if sites[s.Name] = found; found.Target == 0 && !found.wanted {
+		sites[s.Name] = found
+		if found.Target == 0 && !found.wanted {
 			delete(sites, s.Name)
 		}
 	}

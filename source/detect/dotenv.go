@@ -60,7 +60,8 @@ func (l *detector) dotenvFile(name string) {
 		why = "git tracks it"
 	case l.has("symfony.lock") && name == ".env" && status != gitfiles.Ignored:
 		why = "Symfony needs it"
-	case public && (status == gitfiles.Unlisted || status == gitfiles.Untracked), secretfiles.BelongsToProject(name, status):
+	case public && (status == gitfiles.Unlisted || status == gitfiles.Untracked),
+		secretfiles.BelongsToProject(name, status):
 		why = "git does not ignore it"
 	default:
 		l.ignore = append(l.ignore, name)

@@ -48,8 +48,8 @@ func FromRules(read Reader) Lookup {
 	return func(name string) Status { return statusByRules(strings.Split(name, "/"), rulesOf) }
 }
 
-// statusByRules examines each directory on the way to a file, and then the file. The last rule that matches decides, and
-// nothing below an ignored directory can be included again.
+// statusByRules examines each directory on the way to a file, and then the file. The last rule that matches decides,
+// and nothing below an ignored directory can be included again.
 func statusByRules(parts []string, rulesOf func(dir string) []rule) Status {
 	status := Unknown
 	var levels [][]rule

@@ -41,8 +41,8 @@ var purposes = []purpose{
 		write: writeInternal + ", or a whitelist in the balancer",
 		holds: func(text string) bool { return text == "internal" || text == "private" }},
 
-	{names: []string{"volumes", "volumeoptions", "volumemounts", "mounts", "disks", "persistence", "persistent", "stateful",
-		"awsefs", "azurefiles", "gcpfilestore", "persistentvolumeclaim"},
+	{names: []string{"volumes", "volumeoptions", "volumemounts", "mounts", "disks", "persistence", "persistent",
+		"stateful", "awsefs", "azurefiles", "gcpfilestore", "persistentvolumeclaim"},
 		write: "write volumes or volumeOptions directly in the service"},
 	{names: []string{"backups", "backupschedule", "backupretentionperiod", "durable", "deletionprotection"},
 		write: "write backups directly in a service, and the settings of a resource under its options"},
