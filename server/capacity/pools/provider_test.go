@@ -79,7 +79,7 @@ func TestOnlyAllowedPrograms(t *testing.T) {
 	dir := t.TempDir()
 	path := write(t, dir, "", 0o775)
 	for _, c := range []struct{ dir, path, says string }{
-		{dir, "/bin/true", "is not in"}, {dir, dir + "/../x", "is not in"}, {"", path, "is not in"}, {dir, dir + "/other", "is not on this server"},
+		{dir, "/bin/true", "is not in"}, {dir, dir + "/../x", "is not in"}, {"", path, "has no directory"}, {dir, dir + "/other", "is not on this server"},
 		{dir, path, "chmod go-w"}, {filepath.Dir(dir), dir, "is no program"},
 	} {
 		if _, err := OpenProgram(c.dir, c.path); err == nil || !strings.Contains(err.Error(), c.says) {
