@@ -1,6 +1,7 @@
 package gitfiles
 
 import (
+	"bytes"
 	"os"
 	"path"
 	"path/filepath"
@@ -93,8 +94,8 @@ func parseRules(text string) (rules []rule) {
 	return rules
 }
 
-// goSyntax rewrites the character classes that git and path.Match spell differently.
-var goSyntax = strings.NewReplacer(`\[`, `\[`, "[!", "[^", "[:alpha:]", "a-zA-Z", "[:digit:]", "0-9",
+// goSyntax spells out the named character classes, which path.Match lacks.
+var goSyntax = strings.NewReplacer(`\[`, `\[`, "[:alpha:]", "a-zA-Z", "[:digit:]", "0-9",
 	"[:alnum:]", "a-zA-Z0-9", "[:lower:]", "a-z", "[:upper:]", "A-Z")
 
 func parseRule(line string) (r rule) {
@@ -110,20 +111,23 @@ func parseRule(line string) (r rule) {
 	return r
 }
 
-// splitPattern splits a pattern at the slashes that are not in a character class.
-func splitPattern(pattern string) (parts []string) {
-	start, inClass := 0, false
+// splitPattern splits a pattern at the slashes that are not in a character class. It negates a class as path.Match
+// expects.
+func splitPattern(text string) (parts []string) {
+	pattern, start, inClass := []byte(text), 0, false
 	for i := 0; i < len(pattern); i++ {
 		switch c := pattern[i]; {
 		case c == '\\':
 			i++
+		case !inClass && bytes.HasPrefix(pattern[i:], []byte("[!")):
+			pattern[i+1], inClass = '^', true
 		case c == '[' || c == ']':
 			inClass = c == '['
 		case c == '/' && !inClass:
-			parts, start = append(parts, pattern[start:i]), i+1
+			parts, start = append(parts, string(pattern[start:i])), i+1
 		}
 	}
-	return append(parts, pattern[start:])
+	return append(parts, string(pattern[start:]))
 }
 
 // matchParts reports whether a path matches a pattern. It backtracks only to the last anyDepth, so no pattern is slow.
