@@ -250,7 +250,7 @@ func TestAHeartbeatEndsWithTheRack(t *testing.T) {
 
 func TestWhoMayChangeChannels(t *testing.T) {
 	inBubble(t, nil, func(r *rack) {
-		for _, app := range []api.AppName{"shop", "blog", ""} {
+		for _, app := range []api.AppName{"", "shop", "blog"} {
 			if app != "" {
 				r.must(r.CreateApp(r.ctx, app))
 			}

@@ -112,12 +112,14 @@ func (r *rack) askPrimary(sql string) string {
 		`PGPASSWORD=$POSTGRES_PASSWORD psql -h 127.0.0.1 -U app -v ON_ERROR_STOP=1 -qAtc "$0" app`, sql))
 }
 
-// awaitStandby waits until a standby has received all that the primary has written.
+// awaitStandby waits until a standby has received all that the primary has written. The archive of the log
+// replicates too, but as another user.
 func (r *rack) awaitStandby() {
 	r.T.Helper()
 	written := r.askPrimary("SELECT pg_current_wal_lsn()")
 	r.Await("the standby", 2*time.Minute, func() (string, bool) {
-		count := r.askPrimary("SELECT count(*) FROM pg_stat_replication WHERE replay_lsn >= '" + written + "'")
+		count := r.askPrimary("SELECT count(*) FROM pg_stat_replication " +
+			"WHERE usename = 'slipway_standby' AND replay_lsn >= '" + written + "'")
 		return count, count != "0"
 	})
 }
