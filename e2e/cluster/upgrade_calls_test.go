@@ -96,8 +96,8 @@ func TestUpgradeKeepsCallsBetweenApps(t *testing.T) {
 	r.finish(state.FormatNewest)
 	unharmed("the end of the upgrade")
 	n, err := r.Network(t.Context(), "")
-	const want = "[{ledger resource-cache [orders] [] 0 } {ledger resource-sessions [reports] [] 0 } " +
-		"{ledger worker [orders] [] 0 }]"
+	const want = "[{ledger worker [orders] [] 0 } {ledger resource-cache [orders] [] 0 } " +
+		"{ledger resource-sessions [reports] [] 0 }]"
 	if got := fmt.Sprint(n.Allowances); got != want || err != nil {
 		t.Errorf("the allowances are %s, %v; want %s", got, err, want)
 	}
