@@ -184,7 +184,7 @@ func (rn *Runner) beginRebuild(ctx context.Context, p *state.Proposal, rb *rebui
 		return err
 	}
 	recipe := *rb.recipe
-	recipe.Values = releases.ArgumentValues(recipe.Arguments, rb.release.Services, env)
+	recipe.Values = rn.cfg.Releases.ArgumentValues(recipe.Arguments, rb.release.Services, env)
 	recipe.Bases = rn.cfg.Content.CopyBases(ctx, recipe.Bases, p.App)
 	b := api.Build{
 		ID: api.NewIDs(rn.cfg.Rand()).Build(), App: p.App, Author: p.Author, Reason: p.Reason,

@@ -41,7 +41,7 @@ func (mk *Maker) Recipe(
 		}
 		recipe = &api.BuildRecipe{Given: secrets.Args, Arguments: slices.DeleteFunc(Arguments(dockerfiles, b.Manifest),
 			func(name string) bool { _, given := secrets.Args[name]; return given })}
-		recipe.Values = ArgumentValues(recipe.Arguments, mk.opened(b.Services), secrets.Env)
+		recipe.Values = mk.ArgumentValues(recipe.Arguments, b.Services, secrets.Env)
 	}
 	if recipe.Bases == nil {
 		recipe.Bases = b.Pulls
@@ -66,7 +66,7 @@ func (mk *Maker) RecordRecipe(ctx context.Context, v *state.View, sources Source
 
 // ArgumentValues returns the values that a builder gives to some arguments, for each service that is built. An argument
 // in the manifest takes precedence over the variable with the same name.
-func ArgumentValues(names []string, services []api.ServiceSpec, env map[string]string) api.ArgumentValues {
+func (mk *Maker) ArgumentValues(names []string, services []api.ServiceSpec, env map[string]string) api.ArgumentValues {
 	all := api.ArgumentValues{}
 	for i := range services {
 		build := services[i].Build
@@ -80,7 +80,7 @@ func ArgumentValues(names []string, services []api.ServiceSpec, env map[string]s
 			}
 		}
 		for _, arg := range build.Args {
-			if name, value, ok := strings.Cut(arg, "="); ok && slices.Contains(names, name) {
+			if name, value, ok := strings.Cut(mk.cfg.Secrets.OpenText(arg), "="); ok && slices.Contains(names, name) {
 				values[name] = value
 			}
 		}
@@ -124,7 +124,7 @@ func (mk *Maker) WasLive(v *state.View, a *api.App, recipe *api.BuildRecipe, r *
 
 func (mk *Maker) argumentsIn(recipe *api.BuildRecipe, r *api.Release) (api.ArgumentValues, error) {
 	env, err := mk.BuilderEnv(r)
-	return ArgumentValues(recipe.Arguments, mk.opened(r.Services), env), err
+	return mk.ArgumentValues(recipe.Arguments, r.Services, env), err
 }
 
 // BuilderEnv returns the variables of a release as a build gets them, without the replacements of a developer's

@@ -75,8 +75,3 @@ func (mk *Maker) UnsealedTexts(v *state.View, app api.AppName) (map[string]strin
 func (mk *Maker) SealedServices(r *api.Release, env map[string]string) []api.ServiceSpec {
 	return api.ServicesWithTexts(r.Services, mk.sealerOf(r.Manifest, env))
 }
-
-// opened returns services with their real settings in place of sealed texts.
-func (mk *Maker) opened(services []api.ServiceSpec) []api.ServiceSpec {
-	return api.ServicesWithTexts(services, mk.cfg.Secrets.OpenText)
-}
