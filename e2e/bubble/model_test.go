@@ -95,7 +95,7 @@ func program(ctx context.Context, p *fake.Process) int {
 	if strings.HasSuffix(script, "exec sh") {
 		return shell(p, env)
 	}
-	if strings.Contains(script, "PGPASSWORD") {
+	if strings.Contains(script, "PGPASSWORD") || script == engines.Of("postgres").Tools().Adopt {
 		return postgres(ctx, p, env, script)
 	}
 	for _, m := range p.Mounts { // a generation that stays empty counts as missing
@@ -138,6 +138,7 @@ func migrate(p *fake.Process, version string) error {
 func postgres(ctx context.Context, p *fake.Process, env map[string]string, script string) int {
 	switch tools := engines.Of("postgres").Tools(); {
 	case script == tools.Ready, script == tools.Obstacles, script == tools.Losses:
+	case script == tools.Carry, script == tools.Adopt, script == tools.Logins:
 	case strings.Contains(script, "read -r line"):
 		return between(ctx, p, script)
 	case strings.Contains(script, "exec pg_dump"), strings.Contains(script, "backup_database"):
