@@ -13,9 +13,15 @@ import (
 	"slipway/source/gitfiles"
 )
 
+const (
+	// direnvFile is a shell script that exports variables, and npmFile has the settings of npm.
+	direnvFile = ".envrc"
+	npmFile    = ".npmrc"
+)
+
 // These are patterns for the end of a path, and may begin or end with a star.
 var (
-	envFiles = []string{".env", ".env.*", "*.env"}
+	envFiles = []string{".env", ".env.*", "*.env", direnvFile}
 	// credentialFiles hold secrets, whatever their content.
 	credentialFiles = []string{
 		"id_rsa", "id_dsa", "id_ecdsa", "id_ed25519", "*.p12", "*.pfx", "master.key",
@@ -35,6 +41,15 @@ var (
 	publicName = pattern.New(`^(?:VITE|NEXT_PUBLIC|PUBLIC|REACT_APP|VUE_APP|GATSBY)_`)
 	// harmlessSetting matches assignments that cannot be secrets.
 	harmlessSetting = pattern.New(`(?i)^\w*PORT=\d+$|^\w+=(?:|0|1|true|false|development|production|test|localhost)$`)
+	// plainValue matches numbers and short words. They are secrets only under a name that secretName matches.
+	plainValue = pattern.New(`^(?:-?\d{1,12}(?:\.\d{1,4})?|[A-Za-z]{1,12})$`)
+	secretName = pattern.New(`(?i)pass|secret|token|key|auth|cred|salt|pepper|private|sign|seed|hash|licen[sc]e|dsn|` +
+		`webhook|pwd?(?:$|_)|(?:^|_)(?:pin|psk|otp|code)(?:$|_)`)
+	// exportedValue matches an assignment in a shell script whose value is written out, and not computed or a path.
+	exportedValue = pattern.New(`(?m)^[ \t]*(?:export[ \t]+)?(\w+)=["']?([^\s"'$~./\x60][^\s"']*)`)
+	urlPassword   = pattern.New(`://[^/\s]*:[^/\s$][^/\s]*@`)
+	// npmLogin matches a token or a password that is written out, and not taken from a variable.
+	npmLogin = pattern.New(`(?m)^[ \t]*(?:[^\s#;]\S*:)?_(?:authToken|auth|password)[ \t]*=[ \t]*["']?[^\s"'$]`)
 )
 
 var thirdPartyDirs = []string{"node_modules", "vendor", "site-packages"}
@@ -54,8 +69,9 @@ func IsPublicVariable(name string) bool { return publicName.MatchString(name) }
 
 // MayHoldSecrets reports whether a file's name makes it worth reading.
 func MayHoldSecrets(name string) bool {
-	return (IsEnvFile(name) || endsLike(credentialFiles, name) || endsLike(keyFiles, name)) &&
-		!exampleName.MatchString(path.Base(name)) && !IsThirdParty(name)
+	base := path.Base(name)
+	return (IsEnvFile(name) || endsLike(credentialFiles, name) || endsLike(keyFiles, name) || base == npmFile) &&
+		!exampleName.MatchString(base) && !IsThirdParty(name)
 }
 
 // searchMax is how many bytes of a file are searched. A private key may follow its certificates.
@@ -67,6 +83,10 @@ func HoldsSecrets(name string, content io.Reader) bool {
 	switch {
 	case err != nil:
 		return false // packing the file reports the error
+	case path.Base(name) == npmFile:
+		return npmLogin.MatchString(string(text))
+	case path.Base(name) == direnvFile:
+		return exportsSecret(string(text))
 	case IsEnvFile(name):
 		return len(text) == searchMax || hasSecretVariable(string(text))
 	}
@@ -75,7 +95,24 @@ func HoldsSecrets(name string, content io.Reader) bool {
 
 func hasSecretVariable(text string) bool {
 	for name, value := range dotenv.Skim(text) {
-		if !IsPublicVariable(name) && !harmlessSetting.MatchString(name+"="+value) {
+		if !isHarmless(name, value) {
+			return true
+		}
+	}
+	return false
+}
+
+func isHarmless(name, value string) bool {
+	return IsPublicVariable(name) || harmlessSetting.MatchString(name+"="+value) ||
+		plainValue.MatchString(value) && !secretName.MatchString(name)
+}
+
+// exportsSecret reports whether a shell script sets a secret. Most of such a script only sets up tools, so a value
+// counts only if its name suggests a secret, or if it is a URL with a password.
+func exportsSecret(text string) bool {
+	for line := range strings.Lines(text) {
+		m := exportedValue.FindStringSubmatch(line)
+		if m != nil && !isHarmless(m[1], m[2]) && (secretName.MatchString(m[1]) || urlPassword.MatchString(m[2])) {
 			return true
 		}
 	}
