@@ -2,6 +2,7 @@ package source
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -40,8 +41,8 @@ func (m ManifestFile) replacesWithVariables(s *source, name string, exposed []ex
 }
 
 // delivers reports whether a service does not need to read a variable from a file in its image. That holds if the
-// service gets the variable, or if the variable is there for the Compose file. A variable for the pages that a
-// framework builds must be a build argument.
+// service gets the variable, or gets its value in another way, as a password in a URL. A variable for the pages that
+// a framework builds must be a build argument.
 func (m ManifestFile) delivers(variable string, s *manifest.Service) bool {
 	if secretfiles.IsPublicVariable(variable) {
 		return slices.ContainsFunc(s.Spec.Build.Args, func(arg string) bool {
@@ -49,6 +50,15 @@ func (m ManifestFile) delivers(variable string, s *manifest.Service) bool {
 			return name == variable
 		})
 	}
-	_, gets := s.Env[variable]
-	return gets || slices.Contains(m.Compose.Referenced, variable) || strings.HasPrefix(variable, "COMPOSE_")
+	if _, gets := s.Env[variable]; gets || strings.HasPrefix(variable, "COMPOSE_") {
+		return true
+	}
+	return slices.Contains(m.Compose.Referenced, variable) && receives(s, m.Compose.Env[variable])
+}
+
+// receives reports whether a value is a whole word in a variable or in the command of a service.
+func receives(s *manifest.Service, value string) bool {
+	all := slices.AppendSeq(slices.Clone(s.Command), maps.Values(s.Env))
+	found, _ := regexp.MatchString(`(^|\W)`+regexp.QuoteMeta(value)+`($|\W)`, strings.Join(all, "\n")) // false if not text
+	return found
 }

@@ -56,6 +56,10 @@ func TestUntrackedSecretsStayOutOfImages(t *testing.T) {
 		compose = files + "echo 'services: {web: {build: ., "
 		node    = `git init -q; echo '{"scripts":{"start":"node server.js"}}' > package.json; echo node_modules > .gitignore
 			echo 'require("http").createServer().listen(process.env.PORT)' > server.js; echo KEY=hunter22 > .env.production; `
+		withDB = files + `printf 'POSTGRES_USER=shop\nPOSTGRES_PASSWORD=test\nSTRIPE_KEY=sk_test_1\n' > .env
+			echo 'services:
+  db: {image: "postgres:16", environment: [POSTGRES_USER, "POSTGRES_PASSWORD=${POSTGRES_PASSWORD}"]}
+  web: {build: ., environment: [STRIPE_KEY, `
 		refusal = "add the line .env at the end of .dockerignore; to keep it in the image, add !.env"
 	)
 	for name, c := range map[string]struct {
@@ -80,11 +84,16 @@ func TestUntrackedSecretsStayOutOfImages(t *testing.T) {
 		"an archive of a repository": {script: app + "mv .env .env.production; echo .env > .gitignore", sent: ".env.production"},
 		"another context": {script: repo + "mkdir api; cp .env Dockerfile api; echo 'services: {web: {build: api}}' > slipway.yml",
 			refused: "To leave api/.env out, add the line .env at the end of api/.dockerignore"},
-		"an env_file":            {script: compose + "env_file: .env}}' > compose.yaml", sent: ".env="},
-		"Compose's .env":         {script: compose + "environment: [\"URL=a:${KEY}\"]}}' > compose.yaml", sent: ".env="},
-		"more than that":         {script: compose + "environment: [KEY]}}' > compose.yaml; echo OWN=secret >> .env", refused: refusal},
-		"read by a build":        {script: compose + "env_file: .env}}' > compose.yaml; echo VITE_A=b >> .env", refused: refusal},
-		"a Compose secret":       {script: compose + "secrets: [s]}}\nsecrets: {s: {file: s.txt}}' > compose.yaml; mv .env s.txt", sent: "s.txt="},
+		"an env_file":         {script: compose + "env_file: .env}}' > compose.yaml", sent: ".env="},
+		"Compose's .env":      {script: compose + "environment: [\"URL=a:${KEY}\"]}}' > compose.yaml", sent: ".env="},
+		"more than that":      {script: compose + "environment: [KEY]}}' > compose.yaml; echo OWN=secret >> .env", refused: refusal},
+		"read by a build":     {script: compose + "env_file: .env}}' > compose.yaml; echo VITE_A=b >> .env", refused: refusal},
+		"a Compose secret":    {script: compose + "secrets: [s]}}\nsecrets: {s: {file: s.txt}}' > compose.yaml; mv .env s.txt", sent: "s.txt="},
+		"for another service": {script: withDB + "POSTGRES_USER]}' > compose.yaml", refused: refusal},
+		"a URL from its values": {sent: ".env=",
+			script: withDB + `"DATABASE_URL=postgres://${POSTGRES_USER}:${POSTGRES_PASSWORD}@db/shop"]}' > compose.yaml`},
+		"derived, with .envrc":   {script: node + "echo 'export SECRET_KEY=abc' > .envrc", unsent: ".envrc"},
+		"a token for npm":        {script: repo + "rm .env; echo '//r.example/:_authToken=abc' > .npmrc", refused: "!.npmrc"},
 		"derived, and excluded":  {script: node + "echo .env.production >> .git/info/exclude", unsent: ".env.production"},
 		"derived, and a class":   {script: node + "echo '.env.[!e]*' >> .gitignore", unsent: ".env.production"},
 		"derived, and tracked":   {script: node + "git add .", sent: ".env.production"},
