@@ -22,6 +22,8 @@ import (
 type ComposeFlags struct {
 	Profiles  []string
 	UpdateEnv bool
+	// KeepEnv keeps the app's value of a variable that has changed both in the checkout and in the app.
+	KeepEnv bool
 	// Pushed means that the source is a commit that somebody has pushed. It gets no variables of this machine.
 	Pushed bool
 	// NotHTTP is that of compose.Options.
@@ -56,6 +58,9 @@ func readCompose(ctx context.Context, s Terminal, r Request, file string) (m Man
 	app, err := compose.Read(ctx, o)
 	if err != nil {
 		return m, err
+	}
+	if r.Compose.KeepEnv { // the checkout then remembers its values, so later deployments keep the app's too
+		app.Kept, app.Conflicts = append(app.Kept, app.Conflicts...), nil
 	}
 	if !r.local() {
 		rememberSent(app, newest.Env, r.Compose.Pushed)
@@ -172,7 +177,8 @@ func (m ManifestFile) keptNote() []string {
 		return nil
 	}
 	return []string{"the app keeps its own values of " + strings.Join(m.Compose.Kept, ", ") +
-		", because those in the source may be stale; to replace one, use slipway env set"}
+		", because those in the source may be stale; to replace one, use slipway env set; to replace all of them, " +
+		"deploy with --update-env"}
 }
 
 // CheckVariables returns an error if a variable has changed both in the source and in the app.
@@ -188,7 +194,7 @@ func (m ManifestFile) CheckVariables(app api.AppName) error {
 			app, strings.Join(names, ", "), names[0])
 	}
 	return api.Errorf(api.CodeConflict, "nothing was deployed, because these variables have changed both here and in "+
-		"app %[1]s: %[2]s; to keep the app's value, copy it into your env file: slipway env get %[3]s -a %[1]s; to use "+
+		"app %[1]s: %[2]s; to keep the app's values, deploy once with --update-env=false; to use "+
 		"yours, run: slipway env set %[3]s=VALUE -a %[1]s; or add --update-env to use all values here",
 		app, strings.Join(names, ", "), names[0])
 }

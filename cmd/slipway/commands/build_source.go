@@ -24,6 +24,21 @@ func AddComposeFlags(flags *pflag.FlagSet, f *source.ComposeFlags) {
 	addProfileFlag(flags, f)
 	flags.BoolVar(&f.UpdateEnv, "update-env", false,
 		"take all values from a Compose file's .env and env files, changed or not")
+	update := flags.Lookup("update-env")
+	update.Value = updateEnvValue{update.Value, f}
+}
+
+// updateEnvValue tells an explicit --update-env=false from the absence of the flag.
+type updateEnvValue struct {
+	pflag.Value
+	flags *source.ComposeFlags
+}
+
+// Set implements pflag.Value.
+func (v updateEnvValue) Set(text string) error {
+	err := v.Value.Set(text)
+	v.flags.KeepEnv = !v.flags.UpdateEnv
+	return err
 }
 
 // ReadSource returns the manifest of a directory. It asks a person for the port if no file tells it.
