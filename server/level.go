@@ -31,7 +31,7 @@ func checkLevels(version string) []grpc.ServerOption {
 }
 
 // checkClient returns an error if the caller states a level that is too old. Callers that state none are accepted:
-// machines, the CLI of 0.6.0, and programs that use the HTTP or the gRPC API directly.
+// machines, the CLI of 0.6.0, and programs that use the gRPC API directly.
 func checkClient(ctx context.Context, version string) error {
 	values := metadata.ValueFromIncomingContext(ctx, pb.LevelKey)
 	if len(values) == 0 || !api.ParseLevel(values[0]).TooOld() {

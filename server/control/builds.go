@@ -89,6 +89,9 @@ func (s *Server) CreateBuild(ctx context.Context, r *pb.CreateBuildRequest) (*ap
 	if dropsEdits(v, r) {
 		return nil, outdatedCLI("would erase the changes that were made to the manifest of app " + r.GetApp())
 	}
+	if err := s.checkOldConversion(ctx, r); err != nil {
+		return nil, err
+	}
 	return s.createBuild(ctx, r, "", nil)
 }
 
@@ -138,14 +141,7 @@ func (s *Server) checkBuild(
 	if err != nil {
 		return nil, nil, err
 	}
-	if a.Deleting {
-		return nil, nil, api.Errorf(api.CodeConflict, "app %q is being deleted", a.Name)
-	}
-	files, err := s.content.DescribeConfigs(ctx, r.GetSource(), r.GetManifest())
-	if err != nil {
-		return nil, nil, err
-	}
-	build, err := s.releases.NewBuild(v, a, id, r, releases.Draft{Files: files, More: more})
+	build, err := s.draftBuild(ctx, v, a, r, id, more)
 	if err == nil {
 		err = s.content.CheckSource(build.Services, r.GetSource())
 	}
@@ -165,6 +161,20 @@ func (s *Server) checkBuild(
 		err = s.reviewBuild(ctx, v, a, build, r)
 	}
 	return v, build, err
+}
+
+// draftBuild loads the manifest of a request, and returns the record of its build.
+func (s *Server) draftBuild(
+	ctx context.Context, v *state.View, a *api.App, r *pb.CreateBuildRequest, id api.BuildID, more map[string]string,
+) (*api.Build, error) {
+	if a.Deleting {
+		return nil, api.Errorf(api.CodeConflict, "app %q is being deleted", a.Name)
+	}
+	files, err := s.content.DescribeConfigs(ctx, r.GetSource(), r.GetManifest())
+	if err != nil {
+		return nil, err
+	}
+	return s.releases.NewBuild(v, a, id, r, releases.Draft{Files: files, More: more})
 }
 
 // checkPromotable returns an error if a build could not be deployed.

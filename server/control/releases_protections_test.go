@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/grpc/metadata"
+
 	"slipway/api"
 	"slipway/api/pb"
 	"slipway/manifest"
@@ -86,5 +88,46 @@ func TestAnAppThatRunsWithoutAProtectionKeepsWorking(t *testing.T) {
 	r.passes("rollback", r.finish(r.s.Rollback(t.Context(), &pb.ObjectRequest{App: "shop", Id: "R1"})))
 	if r.missingProtections() == "" {
 		t.Error("the trouble does not come back with the old release")
+	}
+}
+
+func TestAnOldCLICannotOpenAComposeApp(t *testing.T) {
+	const login = "port: 80, http: {auth: {anna: PW}}"
+	current := metadata.NewIncomingContext(t.Context(), metadata.Pairs(pb.LevelKey, api.CurrentLevel.String()))
+	for _, c := range []struct{ live, next, refusal string }{
+		{login, "port: 80", "remove the login of web"},
+		{"port: 80, http: {forwardAuth: {url: 'https://sso.example/check'}}", "port: 80", "remove the forward"},
+		{"port: 80, whitelist: 192.0.2.0/24", "port: 80", "remove the list of allowed addresses of web"},
+		{"networks: [back]", "", "remove the separate networks of web"},
+		{"isolated: true", "", "remove the isolation of web"},
+		{"", "port: 80", "give web a public URL"},
+		{login, login + ", command: serve", ""},
+		{"port: 80", "port: 81", ""},
+	} {
+		converted := func(keys string) string { return "services:\n  web: {image: x, " + keys + "}\nx-compose: {}\n" }
+		r := newVolumeRack(t)
+		_, err := r.s.SetEnv(t.Context(), &pb.SetEnvRequest{App: "shop", Set: map[string]string{"PW": "s3cret-enough"}})
+		r.passes("the password", err)
+		r.addFinishedBuild("shop", "B1", converted(c.live), "web")
+		live := r.runFinisher(r.s, "B1")
+		r.passes(c.live+live.Failure,
+			r.finish(r.s.Promote(t.Context(), &pb.ObjectRequest{App: "shop", Id: string(live.Release)})))
+
+		request := &pb.CreateBuildRequest{App: "shop", Manifest: converted(c.next), ManifestFile: "compose.yaml"}
+		before := r.View().Index()
+		_, err = r.s.CreateBuild(t.Context(), request)
+		if c.refusal == "" {
+			r.passes("an ordinary build", err)
+			continue
+		}
+		text := fmt.Sprint(err)
+		if !strings.Contains(text, c.refusal) || !strings.Contains(text, "update the CLI") || r.View().Index() != before {
+			t.Errorf("from {%s} to {%s}, an old CLI gets %v", c.live, c.next, err)
+		}
+		_, err = r.s.CreateBuild(current, request)
+		r.passes("the current CLI", err)
+		request.ManifestFile = "slipway.yml"
+		_, err = r.s.CreateBuild(t.Context(), request)
+		r.passes("a manifest of the user", err)
 	}
 }

@@ -165,6 +165,7 @@ func withCaller(ctx context.Context, h http.Header) (context.Context, error) {
 	if consent := h.Get("Slipway-Consent"); consent != "" {
 		ctx = pb.WithConsent(ctx, api.Consent(consent))
 	}
+	ctx = metadata.AppendToOutgoingContext(ctx, pb.LevelKey, api.CurrentLevel.String()) // the caller is no old CLI
 	return pb.WithReason(ctx, reason), nil
 }
 

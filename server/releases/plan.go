@@ -160,7 +160,8 @@ func unconfirmed(v *state.View, running []*api.Release, next Candidate, spec *ap
 	})
 }
 
-// changedSettings names the settings that differ, except for the image and the variables.
+// changedSettings names the settings that differ, except for the image and the variables. It says which of these
+// changes remove a protection.
 func changedSettings(old, spec *api.ServiceSpec) (names []string) {
 	for _, diff := range DiffServices([]api.ServiceSpec{*old}, []api.ServiceSpec{*spec}) {
 		for _, field := range diff.Fields {
@@ -169,6 +170,10 @@ func changedSettings(old, spec *api.ServiceSpec) (names []string) {
 				names = append(names, strings.ReplaceAll(name, "_", " "))
 			}
 		}
+	}
+	for _, p := range lostProtections(old, spec) {
+		names = slices.DeleteFunc(names, func(name string) bool { return name == p.setting })
+		names = append(names, p.setting+" (removes "+p.name+")")
 	}
 	return names
 }

@@ -304,3 +304,19 @@ func TestPlanShowsADefaultThatBecomesAReservation(t *testing.T) {
 		t.Errorf("for a default that becomes a reservation, the changes are %q", got)
 	}
 }
+
+func TestPlanSaysThatAProtectionIsRemoved(t *testing.T) {
+	p, guarded := newPlannedApp(t, api.App{}), site("web")
+	guarded.HTTP, guarded.Whitelist = &api.HTTP{Logins: []api.Login{{}}}, []string{"192.0.2.0/24"}
+	open := p.build("sha256:1", site("web"))
+	p.deploy(open)
+	if got := p.deploy(p.build("sha256:1", guarded)).Lines()[0].Detail; got != "changed: http, whitelist" {
+		t.Errorf("the plan that adds them says %q", got)
+	}
+	open.Back = true
+	plan, _, err := Review(p.View(), open, api.ConsentAsk)
+	want := "changed: http (removes the login), whitelist (removes the list of allowed addresses)"
+	if got := plan.Lines()[0].Detail; err != nil || got != want {
+		t.Errorf("the plan of the rollback says %q: %v", got, err)
+	}
+}

@@ -134,7 +134,6 @@ func specNamed(specs []api.ServiceSpec, name api.ServiceName) *api.ServiceSpec {
 
 // unenforced lists the protections that a manifest has now, and that the services which were made from it lack.
 func unenforced(m *manifest.Manifest, made []api.ServiceSpec) (missing []string) {
-	asks := func(s *api.ServiceSpec) bool { return s.HTTP != nil && s.HTTP.ForwardAuth != nil }
 	for i := range m.Services {
 		wants := &m.Services[i].Spec
 		has := specNamed(made, wants.Name)
@@ -142,7 +141,7 @@ func unenforced(m *manifest.Manifest, made []api.ServiceSpec) (missing []string)
 			continue
 		}
 		if len(wants.Whitelist) > 0 && len(has.Whitelist) == 0 || len(wants.Denylist) > 0 && len(has.Denylist) == 0 ||
-			asks(wants) && !asks(has) {
+			hasForwardAuth(wants) && !hasForwardAuth(has) {
 			missing = append(missing, fmt.Sprintf("service %s ignores the annotations that restrict access", has.Name))
 		}
 		if len(wants.HostPortAccess) > 0 && len(has.HostPorts) > 0 && len(has.HostPortAccess) == 0 {
