@@ -199,6 +199,9 @@ type BuildSecrets struct {
 	Files map[string]SourceFile `json:"files,omitempty"`
 	// Recipe is nil if the build runs no Dockerfile, was imported, or is from version 0.6.0.
 	Recipe *BuildRecipe `json:"recipe,omitempty"`
+	// Set has the variables that the app gets with the build's release, and Was their earlier values, if they had any.
+	Set map[string]string `json:"set,omitempty"`
+	Was map[string]string `json:"was,omitempty"`
 }
 
 // BuildRecipe says how images were made from a source, so that they can be made again with other build arguments.

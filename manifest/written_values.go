@@ -65,6 +65,8 @@ var (
 	// Most of a command says what runs, so only the words that look like credentials count.
 	secretFlag = pattern.New(`(?i)^(-[ap]|--?[\w.-]*(` + secretWords + `)[\w.-]*)$`)
 	secretWord = pattern.New(`(?i)(` + secretWords + `)\S*[=: ]+\S|://[^/\s]*:[^/\s]*@|(^|\s)(-p\S|-[apu] \S)`)
+	// portOrPath matches a -p that is not followed by a password.
+	portOrPath = pattern.New(`(^|\s)-p (([\d.]+:)?\d{1,5}|\.{0,2}/\S*)(\s|$)`)
 	// separator matches what only joins variables, as in ${USER}:${PASSWORD}.
 	separator = pattern.New(`^[\s:/@,=.-]{0,3}$`)
 )
@@ -146,7 +148,7 @@ func (r *replacer) scalar(n *yaml.Node, keys []string, before string) {
 		}
 	case !commandPlace.MatchString(place):
 		return
-	case !secretWord.MatchString(text) && (!secretFlag.MatchString(before) || strings.HasPrefix(text, "-")):
+	case !hasCredential(before, text):
 		return
 	}
 	next := tree.NewTemplate(text).ReplaceText(func(part string) string {
@@ -160,11 +162,22 @@ func (r *replacer) scalar(n *yaml.Node, keys []string, before string) {
 	}
 }
 
+// hasCredential reports whether a command, or its word that follows before, seems to contain a credential.
+func hasCredential(before, text string) bool {
+	if secretWord.MatchString(portOrPath.ReplaceAllString(text, " ")) {
+		return true
+	}
+	return secretFlag.MatchString(before) && !strings.HasPrefix(text, "-") && !portOrPath.MatchString(before+" "+text)
+}
+
 // Hidden stands for a value that a caller may not see. It is valid in every place.
 const Hidden = "HIDDEN"
 
 // HideValues returns a manifest without the values that may be secret.
-func HideValues(text string) string {
+func HideValues(text string) string { return HideEachValue(text, func(name, value string) {}) }
+
+// HideEachValue is HideValues, and calls hidden with each value and the name of its variable or its key.
+func HideEachValue(text string, hidden func(name, value string)) string {
 	const unreadable = "# Only deployers can see this manifest, because it may contain secrets.\n"
 	var doc yaml.Node
 	if yaml.Unmarshal([]byte(text), &doc) != nil { // YAML does not allow [${NAME}]
@@ -172,7 +185,11 @@ func HideValues(text string) string {
 			return unreadable
 		}
 	}
-	if !ReplaceValues(&doc, func(ValuePlace, string) string { return Hidden }) {
+	hide := func(at ValuePlace, value string) string {
+		hidden(at.Keys[len(at.Keys)-1], value)
+		return Hidden
+	}
+	if !ReplaceValues(&doc, hide) {
 		return text
 	}
 	var b strings.Builder

@@ -47,6 +47,19 @@ func TestHideValues(t *testing.T) {
 	}
 }
 
+func TestAPortOrAPathIsNoPassword(t *testing.T) {
+	for command, hidden := range map[string]bool{
+		"httpd -f -p 8081": false, "[httpd, -f, -p, '8081']": false, "mkdir -p /data && serve -p 0.0.0.0:80": false,
+		"[mkdir, -p, ./data]": false, "[login, -p, s3cret]": true, "login -p s3cret": true, "mysql -p1234": true,
+		"serve -p 80 --token s3cret": true, "[login, --password, '1234']": true,
+	} {
+		shown := HideValues("services:\n  web:\n    command: " + command + "\n")
+		if strings.Contains(shown, Hidden) != hidden {
+			t.Errorf("%s is shown as\n%s", command, shown)
+		}
+	}
+}
+
 func FuzzHideValues(f *testing.F) {
 	f.Add(withWrittenValues)
 	f.Add("a: &a {<<: *a, environment: &b [*b]}")

@@ -199,26 +199,40 @@ func (m ManifestFile) CheckVariables(app api.AppName) error {
 		app, strings.Join(names, ", "), names[0])
 }
 
-// SetVariables gives the app the variables that a manifest from Compose files refers to, and remembers the values that
-// the checkout has.
-func (m ManifestFile) SetVariables(ctx context.Context, s Terminal, rack *client.Client, app api.AppName) error {
+// AddVariables gives a build the variables that a manifest from Compose files refers to.
+func (m ManifestFile) AddVariables(
+	ctx context.Context, s Terminal, rack *client.Client, app api.AppName, b *client.Build,
+) error {
 	if m.Compose == nil {
 		return nil
 	}
-	if len(m.Compose.Set) > 0 {
-		names := slices.Sorted(maps.Keys(manifest.WithoutFileValues(m.Compose.Set)))
-		if len(names) < len(m.Compose.Set) {
-			names = append(names, "the values in "+m.Name)
-		}
-		err := s.Step("Setting "+strings.Join(names, ", "), func() (string, error) {
-			change := client.EnvChange{Set: m.Compose.Set, IfRelease: m.newest, Parent: client.NewestRelease}
-			_, err := rack.SetEnv(ctx, app, change)
-			return "", err
-		})
-		if err != nil {
+	b.Variables = manifest.FileValues(m.Text, m.Compose.Env)
+	maps.Copy(b.Variables, m.Compose.Set)
+	if len(m.Compose.Set) == 0 {
+		return nil
+	}
+	takes, err := rack.TakesVariables(ctx, app)
+	if err != nil {
+		return err
+	}
+	if !takes {
+		change := client.EnvChange{Set: m.Compose.Set, IfRelease: m.newest, Parent: client.NewestRelease}
+		if _, err := rack.SetEnv(ctx, app, change); err != nil {
 			return err
 		}
+		b.Variables = nil
 	}
+	if names := slices.Sorted(maps.Keys(manifest.WithoutFileValues(m.Compose.Set))); len(names) > 0 {
+		s.Say("This build sets %s.", strings.Join(names, ", "))
+		if takes {
+			b.IfRelease = m.newest
+		}
+	}
+	return nil
+}
+
+// RememberVariables records the values that the checkout has, after its build has succeeded.
+func (m ManifestFile) RememberVariables(ctx context.Context, rack *client.Client, app api.AppName) error {
 	if m.checkout == nil || len(m.Compose.Offered) == 0 {
 		return nil
 	}

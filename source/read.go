@@ -87,7 +87,7 @@ func (r *Request) Ask(ctx context.Context, rack *client.Client) (err error) {
 		if err != nil {
 			return Release{}, err
 		}
-		env, _, err := rack.Env(ctx, app, string(release.ID))
+		env, err := rack.EnvWithFileValues(ctx, app, string(release.ID))
 		if err != nil {
 			return Release{}, err
 		}

@@ -71,6 +71,15 @@ type Build struct {
 	Held *api.Held
 	// Notes are stored with the build. They say how the source was read.
 	Notes []string
+	// Variables are given to the app with the build's release; see TakesVariables. IfRelease is as in EnvChange.
+	Variables map[string]string
+	IfRelease string
+}
+
+// TakesVariables reports whether the rack knows Build.Variables. Version 0.6.0 ignores them.
+func (c *Client) TakesVariables(ctx context.Context, app api.AppName) (bool, error) {
+	r, err := c.rpc.HasSource(ctx, &pb.HasSourceRequest{App: string(app)})
+	return r.GetTakesVariables(), pb.FromError(err)
 }
 
 // CreateBuild starts a build.
@@ -82,7 +91,7 @@ func (c *Client) CreateBuild(ctx context.Context, app api.AppName, b Build) (api
 	return one[api.BuildInfo](c.rpc.CreateBuild(ctx, &pb.CreateBuildRequest{
 		App: string(app), Source: b.Source, Manifest: b.Manifest, ManifestFile: b.ManifestFile,
 		Description: b.Description, GitSha: b.GitSHA, Options: pb.Marshal(b.Options), RequestId: requestID(),
-		Project: pb.Marshal(b.Project), Held: held, Notes: b.Notes,
+		Project: pb.Marshal(b.Project), Held: held, Notes: b.Notes, Variables: b.Variables, IfRelease: b.IfRelease,
 	}))
 }
 

@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"maps"
 
 	"slipway/api"
 	"slipway/api/pb"
@@ -36,6 +37,15 @@ func (c *Client) Env(ctx context.Context, app api.AppName, release string) (map[
 		env = map[string]string{}
 	}
 	return env, api.ReleaseID(r.GetRelease()), pb.FromError(err)
+}
+
+// EnvWithFileValues returns all that a release's manifest refers to: its environment, and its Compose file's values.
+func (c *Client) EnvWithFileValues(ctx context.Context, app api.AppName, release string) (map[string]string, error) {
+	r, err := c.rpc.GetEnv(ctx, &pb.ObjectRequest{App: string(app), Id: release})
+	env := map[string]string{}
+	maps.Copy(env, r.GetEnv())
+	maps.Copy(env, r.GetFileValues())
+	return env, pb.FromError(err)
 }
 
 // NewestRelease as EnvChange.Parent means the newest release, whichever one is active.

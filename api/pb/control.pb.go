@@ -3481,12 +3481,13 @@ func (x *HasSourceRequest) GetPieces() bool {
 }
 
 type HasSourceReply struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Present       bool                   `protobuf:"varint,1,opt,name=present,proto3" json:"present,omitempty"`
-	Base          string                 `protobuf:"bytes,2,opt,name=base,proto3" json:"base,omitempty"`     // digest of the source of the app's newest build; "" if there is none
-	Pieces        []*SourcePiece         `protobuf:"bytes,3,rep,name=pieces,proto3" json:"pieces,omitempty"` // of the base, from its first byte on, as internal/pieces cuts it
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Present        bool                   `protobuf:"varint,1,opt,name=present,proto3" json:"present,omitempty"`
+	Base           string                 `protobuf:"bytes,2,opt,name=base,proto3" json:"base,omitempty"`                                            // digest of the source of the app's newest build; "" if there is none
+	Pieces         []*SourcePiece         `protobuf:"bytes,3,rep,name=pieces,proto3" json:"pieces,omitempty"`                                        // of the base, from its first byte on, as internal/pieces cuts it
+	TakesVariables bool                   `protobuf:"varint,4,opt,name=takes_variables,json=takesVariables,proto3" json:"takes_variables,omitempty"` // the server knows CreateBuildRequest.variables
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *HasSourceReply) Reset() {
@@ -3538,6 +3539,13 @@ func (x *HasSourceReply) GetPieces() []*SourcePiece {
 		return x.Pieces
 	}
 	return nil
+}
+
+func (x *HasSourceReply) GetTakesVariables() bool {
+	if x != nil {
+		return x.TakesVariables
+	}
+	return false
 }
 
 type SourcePiece struct {
@@ -3735,7 +3743,10 @@ type CreateBuildRequest struct {
 	Notes        []string               `protobuf:"bytes,11,rep,name=notes,proto3" json:"notes,omitempty"`    // how the source was read, and what the user should check
 	// The newest release, to build its source again with its variables and deploy that. Only app and request_id are
 	// used with it.
-	Rebuild       string `protobuf:"bytes,12,opt,name=rebuild,proto3" json:"rebuild,omitempty"`
+	Rebuild string `protobuf:"bytes,12,opt,name=rebuild,proto3" json:"rebuild,omitempty"`
+	// Variables that a Compose file brings. The app gets them with the build's release, so not if the build fails.
+	Variables     map[string]string `protobuf:"bytes,13,rep,name=variables,proto3" json:"variables,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	IfRelease     string            `protobuf:"bytes,14,opt,name=if_release,json=ifRelease,proto3" json:"if_release,omitempty"` // as in SetEnvRequest
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3850,6 +3861,20 @@ func (x *CreateBuildRequest) GetNotes() []string {
 func (x *CreateBuildRequest) GetRebuild() string {
 	if x != nil {
 		return x.Rebuild
+	}
+	return ""
+}
+
+func (x *CreateBuildRequest) GetVariables() map[string]string {
+	if x != nil {
+		return x.Variables
+	}
+	return nil
+}
+
+func (x *CreateBuildRequest) GetIfRelease() string {
+	if x != nil {
+		return x.IfRelease
 	}
 	return ""
 }
@@ -4510,6 +4535,7 @@ type EnvReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Env           map[string]string      `protobuf:"bytes,1,rep,name=env,proto3" json:"env,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	Release       string                 `protobuf:"bytes,2,opt,name=release,proto3" json:"release,omitempty"`
+	FileValues    map[string]string      `protobuf:"bytes,3,rep,name=file_values,json=fileValues,proto3" json:"file_values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // the values that were written in the build's Compose file
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4556,6 +4582,13 @@ func (x *EnvReply) GetRelease() string {
 		return x.Release
 	}
 	return ""
+}
+
+func (x *EnvReply) GetFileValues() map[string]string {
+	if x != nil {
+		return x.FileValues
+	}
+	return nil
 }
 
 type SetEnvRequest struct {
@@ -9926,11 +9959,12 @@ const file_control_proto_rawDesc = "" +
 	"\x10HasSourceRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\tR\x06digest\x12\x16\n" +
-	"\x06pieces\x18\x03 \x01(\bR\x06pieces\"o\n" +
+	"\x06pieces\x18\x03 \x01(\bR\x06pieces\"\x98\x01\n" +
 	"\x0eHasSourceReply\x12\x18\n" +
 	"\apresent\x18\x01 \x01(\bR\apresent\x12\x12\n" +
 	"\x04base\x18\x02 \x01(\tR\x04base\x12/\n" +
-	"\x06pieces\x18\x03 \x03(\v2\x17.slipway.v1.SourcePieceR\x06pieces\"9\n" +
+	"\x06pieces\x18\x03 \x03(\v2\x17.slipway.v1.SourcePieceR\x06pieces\x12'\n" +
+	"\x0ftakes_variables\x18\x04 \x01(\bR\x0etakesVariables\"9\n" +
 	"\vSourcePiece\x12\x16\n" +
 	"\x06sha256\x18\x01 \x01(\fR\x06sha256\x12\x12\n" +
 	"\x04size\x18\x02 \x01(\x03R\x04size\"\x8f\x01\n" +
@@ -9943,7 +9977,7 @@ const file_control_proto_rawDesc = "" +
 	"\tbase_size\x18\x05 \x01(\x03R\bbaseSize\"?\n" +
 	"\x11UploadSourceReply\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\tR\x06digest\x12\x12\n" +
-	"\x04size\x18\x02 \x01(\x03R\x04size\"\xd1\x02\n" +
+	"\x04size\x18\x02 \x01(\x03R\x04size\"\xfb\x03\n" +
 	"\x12CreateBuildRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12\x1a\n" +
@@ -9958,7 +9992,13 @@ const file_control_proto_rawDesc = "" +
 	"\x04held\x18\n" +
 	" \x01(\fR\x04held\x12\x14\n" +
 	"\x05notes\x18\v \x03(\tR\x05notes\x12\x18\n" +
-	"\arebuild\x18\f \x01(\tR\arebuild\"\x90\x01\n" +
+	"\arebuild\x18\f \x01(\tR\arebuild\x12K\n" +
+	"\tvariables\x18\r \x03(\v2-.slipway.v1.CreateBuildRequest.VariablesEntryR\tvariables\x12\x1d\n" +
+	"\n" +
+	"if_release\x18\x0e \x01(\tR\tifRelease\x1a<\n" +
+	"\x0eVariablesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x90\x01\n" +
 	"\x15ChangeManifestRequest\x12\x10\n" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x18\n" +
 	"\achanges\x18\x02 \x03(\fR\achanges\x12\x1f\n" +
@@ -10011,11 +10051,16 @@ const file_control_proto_rawDesc = "" +
 	"\x03app\x18\x01 \x01(\tR\x03app\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x03 \x01(\tR\x02to\x12\x16\n" +
-	"\x06reveal\x18\x04 \x01(\bR\x06reveal\"\x8d\x01\n" +
+	"\x06reveal\x18\x04 \x01(\bR\x06reveal\"\x93\x02\n" +
 	"\bEnvReply\x12/\n" +
 	"\x03env\x18\x01 \x03(\v2\x1d.slipway.v1.EnvReply.EnvEntryR\x03env\x12\x18\n" +
-	"\arelease\x18\x02 \x01(\tR\arelease\x1a6\n" +
+	"\arelease\x18\x02 \x01(\tR\arelease\x12E\n" +
+	"\vfile_values\x18\x03 \x03(\v2$.slipway.v1.EnvReply.FileValuesEntryR\n" +
+	"fileValues\x1a6\n" +
 	"\bEnvEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a=\n" +
+	"\x0fFileValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xab\x02\n" +
 	"\rSetEnvRequest\x12\x10\n" +
@@ -10687,7 +10732,7 @@ func file_control_proto_rawDescGZIP() []byte {
 	return file_control_proto_rawDescData
 }
 
-var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 165)
+var file_control_proto_msgTypes = make([]protoimpl.MessageInfo, 167)
 var file_control_proto_goTypes = []any{
 	(*Empty)(nil),                             // 0: slipway.v1.Empty
 	(*Document)(nil),                          // 1: slipway.v1.Document
@@ -10847,494 +10892,498 @@ var file_control_proto_goTypes = []any{
 	nil,                                       // 155: slipway.v1.ApplyRackRequest.SecretsEntry
 	nil,                                       // 156: slipway.v1.SetPreviewsRequest.SetEntry
 	nil,                                       // 157: slipway.v1.CloneAppRequest.EnvEntry
-	nil,                                       // 158: slipway.v1.EnvReply.EnvEntry
-	nil,                                       // 159: slipway.v1.SetEnvRequest.SetEntry
-	nil,                                       // 160: slipway.v1.WhatIfRequest.SetEntry
-	nil,                                       // 161: slipway.v1.NewScale.CountsEntry
-	nil,                                       // 162: slipway.v1.UpdateNodeRequest.LabelsEntry
-	nil,                                       // 163: slipway.v1.PutDNSProviderRequest.VariablesEntry
-	nil,                                       // 164: slipway.v1.RunRequest.EnvEntry
+	nil,                                       // 158: slipway.v1.CreateBuildRequest.VariablesEntry
+	nil,                                       // 159: slipway.v1.EnvReply.EnvEntry
+	nil,                                       // 160: slipway.v1.EnvReply.FileValuesEntry
+	nil,                                       // 161: slipway.v1.SetEnvRequest.SetEntry
+	nil,                                       // 162: slipway.v1.WhatIfRequest.SetEntry
+	nil,                                       // 163: slipway.v1.NewScale.CountsEntry
+	nil,                                       // 164: slipway.v1.UpdateNodeRequest.LabelsEntry
+	nil,                                       // 165: slipway.v1.PutDNSProviderRequest.VariablesEntry
+	nil,                                       // 166: slipway.v1.RunRequest.EnvEntry
 }
 var file_control_proto_depIdxs = []int32{
 	155, // 0: slipway.v1.ApplyRackRequest.secrets:type_name -> slipway.v1.ApplyRackRequest.SecretsEntry
 	156, // 1: slipway.v1.SetPreviewsRequest.set:type_name -> slipway.v1.SetPreviewsRequest.SetEntry
 	157, // 2: slipway.v1.CloneAppRequest.env:type_name -> slipway.v1.CloneAppRequest.EnvEntry
 	55,  // 3: slipway.v1.HasSourceReply.pieces:type_name -> slipway.v1.SourcePiece
-	158, // 4: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
-	159, // 5: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
-	79,  // 6: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
-	80,  // 7: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
-	160, // 8: slipway.v1.WhatIfRequest.set:type_name -> slipway.v1.WhatIfRequest.SetEntry
-	161, // 9: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
-	162, // 10: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
-	163, // 11: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
-	132, // 12: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
-	164, // 13: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
-	149, // 14: slipway.v1.Frame.open:type_name -> slipway.v1.Open
-	150, // 15: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
-	151, // 16: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
-	152, // 17: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
-	3,   // 18: slipway.v1.Control.GetRack:input_type -> slipway.v1.GetRackRequest
-	8,   // 19: slipway.v1.Control.ListTroubles:input_type -> slipway.v1.AppRequest
-	6,   // 20: slipway.v1.Control.Events:input_type -> slipway.v1.EventsRequest
-	153, // 21: slipway.v1.Control.GetDisks:input_type -> slipway.v1.DisksRequest
-	154, // 22: slipway.v1.Control.FreeDisks:input_type -> slipway.v1.FreeDisksRequest
-	3,   // 23: slipway.v1.Control.ExportRack:input_type -> slipway.v1.GetRackRequest
-	4,   // 24: slipway.v1.Control.ApplyRack:input_type -> slipway.v1.ApplyRackRequest
-	7,   // 25: slipway.v1.Control.ListApps:input_type -> slipway.v1.ListAppsRequest
-	8,   // 26: slipway.v1.Control.GetApp:input_type -> slipway.v1.AppRequest
-	8,   // 27: slipway.v1.Control.CreateApp:input_type -> slipway.v1.AppRequest
-	8,   // 28: slipway.v1.Control.DeleteApp:input_type -> slipway.v1.AppRequest
-	44,  // 29: slipway.v1.Control.LockApp:input_type -> slipway.v1.LockAppRequest
-	8,   // 30: slipway.v1.Control.MoveApp:input_type -> slipway.v1.AppRequest
-	9,   // 31: slipway.v1.Control.ListTeams:input_type -> slipway.v1.ListTeamsRequest
-	10,  // 32: slipway.v1.Control.PutTeam:input_type -> slipway.v1.PutTeamRequest
-	11,  // 33: slipway.v1.Control.RemoveTeam:input_type -> slipway.v1.TeamRequest
-	49,  // 34: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
-	8,   // 35: slipway.v1.Control.GetNetwork:input_type -> slipway.v1.AppRequest
-	48,  // 36: slipway.v1.Control.CloseNetwork:input_type -> slipway.v1.CloseNetworkRequest
-	8,   // 37: slipway.v1.Control.StopApp:input_type -> slipway.v1.AppRequest
-	8,   // 38: slipway.v1.Control.StartApp:input_type -> slipway.v1.AppRequest
-	62,  // 39: slipway.v1.Control.RenameApp:input_type -> slipway.v1.RenameAppRequest
-	8,   // 40: slipway.v1.Control.GetManifest:input_type -> slipway.v1.AppRequest
-	59,  // 41: slipway.v1.Control.ChangeManifest:input_type -> slipway.v1.ChangeManifestRequest
-	60,  // 42: slipway.v1.Control.ListTemplates:input_type -> slipway.v1.TemplateRequest
-	60,  // 43: slipway.v1.Control.GetTemplate:input_type -> slipway.v1.TemplateRequest
-	3,   // 44: slipway.v1.Control.ListCatalogues:input_type -> slipway.v1.GetRackRequest
-	61,  // 45: slipway.v1.Control.PutCatalogue:input_type -> slipway.v1.CatalogueRequest
-	63,  // 46: slipway.v1.Control.ListSharedVariables:input_type -> slipway.v1.SharedVariableRequest
-	63,  // 47: slipway.v1.Control.PutSharedVariable:input_type -> slipway.v1.SharedVariableRequest
-	63,  // 48: slipway.v1.Control.RemoveSharedVariable:input_type -> slipway.v1.SharedVariableRequest
-	64,  // 49: slipway.v1.Control.SetRackDomain:input_type -> slipway.v1.RackDomainRequest
-	50,  // 50: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
-	39,  // 51: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
-	8,   // 52: slipway.v1.Control.CancelDeployment:input_type -> slipway.v1.AppRequest
-	8,   // 53: slipway.v1.Control.ContinueDeployment:input_type -> slipway.v1.AppRequest
-	8,   // 54: slipway.v1.Control.ListVolumes:input_type -> slipway.v1.AppRequest
-	8,   // 55: slipway.v1.Control.ListVolumeRecords:input_type -> slipway.v1.AppRequest
-	26,  // 56: slipway.v1.Control.GiveUpVolume:input_type -> slipway.v1.VolumeRequest
-	26,  // 57: slipway.v1.Control.RevertVolume:input_type -> slipway.v1.VolumeRequest
-	26,  // 58: slipway.v1.Control.MoveVolume:input_type -> slipway.v1.VolumeRequest
-	26,  // 59: slipway.v1.Control.BackUpVolume:input_type -> slipway.v1.VolumeRequest
-	26,  // 60: slipway.v1.Control.DeleteVolumeBackup:input_type -> slipway.v1.VolumeRequest
-	26,  // 61: slipway.v1.Control.ForceFailover:input_type -> slipway.v1.VolumeRequest
-	8,   // 62: slipway.v1.Control.ListAppBackups:input_type -> slipway.v1.AppRequest
-	25,  // 63: slipway.v1.Control.BackUpApp:input_type -> slipway.v1.AppBackupRequest
-	25,  // 64: slipway.v1.Control.DeleteAppBackup:input_type -> slipway.v1.AppBackupRequest
-	27,  // 65: slipway.v1.Control.UpgradeResource:input_type -> slipway.v1.UpgradeResourceRequest
-	28,  // 66: slipway.v1.Control.ChangePassword:input_type -> slipway.v1.ChangePasswordRequest
-	26,  // 67: slipway.v1.Control.PruneVolume:input_type -> slipway.v1.VolumeRequest
-	46,  // 68: slipway.v1.Control.BeginRestore:input_type -> slipway.v1.BeginRestoreRequest
-	45,  // 69: slipway.v1.Control.BeginClone:input_type -> slipway.v1.CloneAppRequest
-	47,  // 70: slipway.v1.Control.ListOperations:input_type -> slipway.v1.OperationRequest
-	47,  // 71: slipway.v1.Control.GetOperation:input_type -> slipway.v1.OperationRequest
-	47,  // 72: slipway.v1.Control.CancelOperation:input_type -> slipway.v1.OperationRequest
-	7,   // 73: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
-	8,   // 74: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
-	8,   // 75: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
-	8,   // 76: slipway.v1.Control.CheckDomains:input_type -> slipway.v1.AppRequest
-	21,  // 77: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
-	20,  // 78: slipway.v1.Control.AddDomains:input_type -> slipway.v1.DomainsRequest
-	20,  // 79: slipway.v1.Control.RemoveDomains:input_type -> slipway.v1.DomainsRequest
-	20,  // 80: slipway.v1.Control.FindDomains:input_type -> slipway.v1.DomainsRequest
-	8,   // 81: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
-	12,  // 82: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
-	53,  // 83: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
-	56,  // 84: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
-	58,  // 85: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
-	8,   // 86: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
-	23,  // 87: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
-	23,  // 88: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
-	67,  // 89: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
-	68,  // 90: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
-	8,   // 91: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
-	23,  // 92: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
-	69,  // 93: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
-	23,  // 94: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
-	71,  // 95: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
-	23,  // 96: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
-	23,  // 97: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
-	23,  // 98: slipway.v1.Control.PromoteResources:input_type -> slipway.v1.ObjectRequest
-	23,  // 99: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
-	8,   // 100: slipway.v1.Control.ListPipelines:input_type -> slipway.v1.AppRequest
-	72,  // 101: slipway.v1.Control.SetPipeline:input_type -> slipway.v1.SetPipelineRequest
-	73,  // 102: slipway.v1.Control.FreezeApp:input_type -> slipway.v1.FreezeAppRequest
-	74,  // 103: slipway.v1.Control.PromoteFrom:input_type -> slipway.v1.ProposeRequest
-	74,  // 104: slipway.v1.Control.Propose:input_type -> slipway.v1.ProposeRequest
-	8,   // 105: slipway.v1.Control.ListProposals:input_type -> slipway.v1.AppRequest
-	75,  // 106: slipway.v1.Control.GetProposal:input_type -> slipway.v1.GetProposalRequest
-	23,  // 107: slipway.v1.Control.ApproveProposal:input_type -> slipway.v1.ObjectRequest
-	23,  // 108: slipway.v1.Control.RejectProposal:input_type -> slipway.v1.ObjectRequest
-	51,  // 109: slipway.v1.Control.Deploy:input_type -> slipway.v1.DeployRequest
-	52,  // 110: slipway.v1.Control.WaitForDeploy:input_type -> slipway.v1.WaitForDeployRequest
-	8,   // 111: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
-	23,  // 112: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
-	23,  // 113: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
-	8,   // 114: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
-	76,  // 115: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
-	39,  // 116: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
-	8,   // 117: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
-	23,  // 118: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
-	22,  // 119: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
-	8,   // 120: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
-	23,  // 121: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
-	23,  // 122: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
-	23,  // 123: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
-	23,  // 124: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
-	23,  // 125: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
-	23,  // 126: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
-	24,  // 127: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
-	24,  // 128: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
-	32,  // 129: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
-	33,  // 130: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
-	34,  // 131: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
-	35,  // 132: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
-	32,  // 133: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
-	36,  // 134: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
-	37,  // 135: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
-	38,  // 136: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
-	3,   // 137: slipway.v1.Control.ListGitHosts:input_type -> slipway.v1.GetRackRequest
-	65,  // 138: slipway.v1.Control.ListRepositories:input_type -> slipway.v1.ListRepositoriesRequest
-	13,  // 139: slipway.v1.Control.PutGitHost:input_type -> slipway.v1.GitHostRequest
-	13,  // 140: slipway.v1.Control.RemoveGitHost:input_type -> slipway.v1.GitHostRequest
-	8,   // 141: slipway.v1.Control.ListGit:input_type -> slipway.v1.AppRequest
-	14,  // 142: slipway.v1.Control.ConnectGit:input_type -> slipway.v1.ConnectGitRequest
-	8,   // 143: slipway.v1.Control.DisconnectGit:input_type -> slipway.v1.AppRequest
-	15,  // 144: slipway.v1.Control.DeployGit:input_type -> slipway.v1.GitRunRequest
-	19,  // 145: slipway.v1.Control.SetPreviews:input_type -> slipway.v1.SetPreviewsRequest
-	15,  // 146: slipway.v1.Control.ApprovePreview:input_type -> slipway.v1.GitRunRequest
-	16,  // 147: slipway.v1.Control.PauseGit:input_type -> slipway.v1.PauseGitRequest
-	8,   // 148: slipway.v1.Control.GetVisitorLogin:input_type -> slipway.v1.AppRequest
-	17,  // 149: slipway.v1.Control.VisitPreview:input_type -> slipway.v1.VisitPreviewRequest
-	8,   // 150: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
-	43,  // 151: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
-	23,  // 152: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
-	40,  // 153: slipway.v1.Control.RunJob:input_type -> slipway.v1.RunJobRequest
-	8,   // 154: slipway.v1.Control.ListJobs:input_type -> slipway.v1.AppRequest
-	41,  // 155: slipway.v1.Control.GetJob:input_type -> slipway.v1.GetJobRequest
-	23,  // 156: slipway.v1.Control.CancelJob:input_type -> slipway.v1.ObjectRequest
-	23,  // 157: slipway.v1.Control.RetryJob:input_type -> slipway.v1.ObjectRequest
-	0,   // 158: slipway.v1.Control.ListQueues:input_type -> slipway.v1.Empty
-	42,  // 159: slipway.v1.Control.PutQueue:input_type -> slipway.v1.QueueRequest
-	42,  // 160: slipway.v1.Control.RemoveQueue:input_type -> slipway.v1.QueueRequest
-	146, // 161: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
-	23,  // 162: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
-	23,  // 163: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
-	147, // 164: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
-	148, // 165: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
-	23,  // 166: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
-	39,  // 167: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
-	77,  // 168: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
-	78,  // 169: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
-	82,  // 170: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
-	81,  // 171: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
-	5,   // 172: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
-	83,  // 173: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
-	83,  // 174: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
-	84,  // 175: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
-	85,  // 176: slipway.v1.Control.SpreadCopies:input_type -> slipway.v1.SpreadCopiesRequest
-	83,  // 177: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
-	144, // 178: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
-	145, // 179: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
-	86,  // 180: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
-	90,  // 181: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
-	88,  // 182: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
-	89,  // 183: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
-	3,   // 184: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
-	87,  // 185: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
-	91,  // 186: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
-	92,  // 187: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
-	93,  // 188: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
-	3,   // 189: slipway.v1.Control.GetKeptRelease:input_type -> slipway.v1.GetRackRequest
-	30,  // 190: slipway.v1.Control.UploadReleaseFile:input_type -> slipway.v1.UploadReleaseFileRequest
-	29,  // 191: slipway.v1.Control.KeepRelease:input_type -> slipway.v1.KeepReleaseRequest
-	31,  // 192: slipway.v1.Control.ReadReleaseFile:input_type -> slipway.v1.ReleaseFileRequest
-	95,  // 193: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
-	96,  // 194: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
-	117, // 195: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
-	118, // 196: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
-	119, // 197: slipway.v1.Control.ShareRegistry:input_type -> slipway.v1.ShareRegistryRequest
-	120, // 198: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
-	97,  // 199: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
-	98,  // 200: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
-	99,  // 201: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
-	99,  // 202: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
-	100, // 203: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
-	101, // 204: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
-	102, // 205: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
-	103, // 206: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
-	104, // 207: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
-	105, // 208: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
-	106, // 209: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
-	107, // 210: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
-	108, // 211: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
-	109, // 212: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
-	110, // 213: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
-	111, // 214: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
-	112, // 215: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
-	112, // 216: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
-	8,   // 217: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
-	113, // 218: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
-	114, // 219: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
-	114, // 220: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
-	115, // 221: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
-	116, // 222: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
-	121, // 223: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
-	122, // 224: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
-	124, // 225: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
-	125, // 226: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
-	126, // 227: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
-	127, // 228: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
-	128, // 229: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
-	129, // 230: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
-	130, // 231: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
-	130, // 232: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
-	130, // 233: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
-	131, // 234: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
-	132, // 235: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
-	134, // 236: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
-	136, // 237: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
-	137, // 238: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
-	137, // 239: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
-	138, // 240: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
-	139, // 241: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
-	122, // 242: slipway.v1.Control.Invite:input_type -> slipway.v1.CreateTokenRequest
-	140, // 243: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
-	141, // 244: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
-	142, // 245: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
-	1,   // 246: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
-	2,   // 247: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
-	1,   // 248: slipway.v1.Control.Events:output_type -> slipway.v1.Document
-	1,   // 249: slipway.v1.Control.GetDisks:output_type -> slipway.v1.Document
-	1,   // 250: slipway.v1.Control.FreeDisks:output_type -> slipway.v1.Document
-	1,   // 251: slipway.v1.Control.ExportRack:output_type -> slipway.v1.Document
-	1,   // 252: slipway.v1.Control.ApplyRack:output_type -> slipway.v1.Document
-	2,   // 253: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
-	1,   // 254: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
-	1,   // 255: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
-	0,   // 256: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
-	0,   // 257: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
-	0,   // 258: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
-	2,   // 259: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
-	1,   // 260: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
-	0,   // 261: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
-	0,   // 262: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
-	1,   // 263: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
-	0,   // 264: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
-	1,   // 265: slipway.v1.Control.StopApp:output_type -> slipway.v1.Document
-	1,   // 266: slipway.v1.Control.StartApp:output_type -> slipway.v1.Document
-	1,   // 267: slipway.v1.Control.RenameApp:output_type -> slipway.v1.Document
-	1,   // 268: slipway.v1.Control.GetManifest:output_type -> slipway.v1.Document
-	1,   // 269: slipway.v1.Control.ChangeManifest:output_type -> slipway.v1.Document
-	1,   // 270: slipway.v1.Control.ListTemplates:output_type -> slipway.v1.Document
-	1,   // 271: slipway.v1.Control.GetTemplate:output_type -> slipway.v1.Document
-	1,   // 272: slipway.v1.Control.ListCatalogues:output_type -> slipway.v1.Document
-	0,   // 273: slipway.v1.Control.PutCatalogue:output_type -> slipway.v1.Empty
-	2,   // 274: slipway.v1.Control.ListSharedVariables:output_type -> slipway.v1.Documents
-	0,   // 275: slipway.v1.Control.PutSharedVariable:output_type -> slipway.v1.Empty
-	0,   // 276: slipway.v1.Control.RemoveSharedVariable:output_type -> slipway.v1.Empty
-	0,   // 277: slipway.v1.Control.SetRackDomain:output_type -> slipway.v1.Empty
-	1,   // 278: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
-	1,   // 279: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
-	1,   // 280: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
-	1,   // 281: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
-	2,   // 282: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
-	2,   // 283: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
-	1,   // 284: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
-	1,   // 285: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
-	1,   // 286: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
-	1,   // 287: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
-	0,   // 288: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
-	1,   // 289: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
-	2,   // 290: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
-	1,   // 291: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
-	0,   // 292: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
-	1,   // 293: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
-	1,   // 294: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
-	1,   // 295: slipway.v1.Control.PruneVolume:output_type -> slipway.v1.Document
-	1,   // 296: slipway.v1.Control.BeginRestore:output_type -> slipway.v1.Document
-	1,   // 297: slipway.v1.Control.BeginClone:output_type -> slipway.v1.Document
-	2,   // 298: slipway.v1.Control.ListOperations:output_type -> slipway.v1.Documents
-	1,   // 299: slipway.v1.Control.GetOperation:output_type -> slipway.v1.Document
-	1,   // 300: slipway.v1.Control.CancelOperation:output_type -> slipway.v1.Document
-	2,   // 301: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
-	1,   // 302: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
-	2,   // 303: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
-	2,   // 304: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
-	1,   // 305: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
-	2,   // 306: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
-	0,   // 307: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
-	2,   // 308: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
-	2,   // 309: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
-	1,   // 310: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
-	54,  // 311: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
-	57,  // 312: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
-	1,   // 313: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
-	2,   // 314: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
-	1,   // 315: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
-	66,  // 316: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
-	1,   // 317: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
-	148, // 318: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
-	2,   // 319: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
-	1,   // 320: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
-	1,   // 321: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
-	70,  // 322: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
-	1,   // 323: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
-	1,   // 324: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
-	1,   // 325: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
-	1,   // 326: slipway.v1.Control.PromoteResources:output_type -> slipway.v1.Document
-	1,   // 327: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
-	2,   // 328: slipway.v1.Control.ListPipelines:output_type -> slipway.v1.Documents
-	0,   // 329: slipway.v1.Control.SetPipeline:output_type -> slipway.v1.Empty
-	0,   // 330: slipway.v1.Control.FreezeApp:output_type -> slipway.v1.Empty
-	1,   // 331: slipway.v1.Control.PromoteFrom:output_type -> slipway.v1.Document
-	1,   // 332: slipway.v1.Control.Propose:output_type -> slipway.v1.Document
-	2,   // 333: slipway.v1.Control.ListProposals:output_type -> slipway.v1.Documents
-	1,   // 334: slipway.v1.Control.GetProposal:output_type -> slipway.v1.Document
-	1,   // 335: slipway.v1.Control.ApproveProposal:output_type -> slipway.v1.Document
-	1,   // 336: slipway.v1.Control.RejectProposal:output_type -> slipway.v1.Document
-	1,   // 337: slipway.v1.Control.Deploy:output_type -> slipway.v1.Document
-	1,   // 338: slipway.v1.Control.WaitForDeploy:output_type -> slipway.v1.Document
-	2,   // 339: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
-	1,   // 340: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
-	1,   // 341: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
-	2,   // 342: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
-	1,   // 343: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
-	0,   // 344: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
-	2,   // 345: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
-	0,   // 346: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
-	1,   // 347: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
-	2,   // 348: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
-	1,   // 349: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
-	1,   // 350: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
-	0,   // 351: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
-	66,  // 352: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
-	1,   // 353: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
-	1,   // 354: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
-	1,   // 355: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
-	1,   // 356: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
-	1,   // 357: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
-	1,   // 358: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
-	0,   // 359: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
-	0,   // 360: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
-	1,   // 361: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
-	1,   // 362: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
-	1,   // 363: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
-	0,   // 364: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
-	2,   // 365: slipway.v1.Control.ListGitHosts:output_type -> slipway.v1.Documents
-	2,   // 366: slipway.v1.Control.ListRepositories:output_type -> slipway.v1.Documents
-	1,   // 367: slipway.v1.Control.PutGitHost:output_type -> slipway.v1.Document
-	0,   // 368: slipway.v1.Control.RemoveGitHost:output_type -> slipway.v1.Empty
-	2,   // 369: slipway.v1.Control.ListGit:output_type -> slipway.v1.Documents
-	1,   // 370: slipway.v1.Control.ConnectGit:output_type -> slipway.v1.Document
-	0,   // 371: slipway.v1.Control.DisconnectGit:output_type -> slipway.v1.Empty
-	1,   // 372: slipway.v1.Control.DeployGit:output_type -> slipway.v1.Document
-	0,   // 373: slipway.v1.Control.SetPreviews:output_type -> slipway.v1.Empty
-	0,   // 374: slipway.v1.Control.ApprovePreview:output_type -> slipway.v1.Empty
-	0,   // 375: slipway.v1.Control.PauseGit:output_type -> slipway.v1.Empty
-	1,   // 376: slipway.v1.Control.GetVisitorLogin:output_type -> slipway.v1.Document
-	18,  // 377: slipway.v1.Control.VisitPreview:output_type -> slipway.v1.VisitPreviewReply
-	2,   // 378: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
-	1,   // 379: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
-	2,   // 380: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
-	1,   // 381: slipway.v1.Control.RunJob:output_type -> slipway.v1.Document
-	2,   // 382: slipway.v1.Control.ListJobs:output_type -> slipway.v1.Documents
-	1,   // 383: slipway.v1.Control.GetJob:output_type -> slipway.v1.Document
-	1,   // 384: slipway.v1.Control.CancelJob:output_type -> slipway.v1.Document
-	1,   // 385: slipway.v1.Control.RetryJob:output_type -> slipway.v1.Document
-	2,   // 386: slipway.v1.Control.ListQueues:output_type -> slipway.v1.Documents
-	0,   // 387: slipway.v1.Control.PutQueue:output_type -> slipway.v1.Empty
-	0,   // 388: slipway.v1.Control.RemoveQueue:output_type -> slipway.v1.Empty
-	2,   // 389: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
-	1,   // 390: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
-	0,   // 391: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
-	1,   // 392: slipway.v1.Control.Run:output_type -> slipway.v1.Document
-	148, // 393: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
-	1,   // 394: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
-	1,   // 395: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
-	1,   // 396: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
-	1,   // 397: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
-	2,   // 398: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
-	2,   // 399: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
-	2,   // 400: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
-	1,   // 401: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
-	1,   // 402: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
-	1,   // 403: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
-	1,   // 404: slipway.v1.Control.SpreadCopies:output_type -> slipway.v1.Document
-	0,   // 405: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
-	2,   // 406: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
-	1,   // 407: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
-	2,   // 408: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
-	0,   // 409: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
-	1,   // 410: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
-	1,   // 411: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
-	1,   // 412: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
-	1,   // 413: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
-	2,   // 414: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
-	2,   // 415: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
-	94,  // 416: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
-	1,   // 417: slipway.v1.Control.GetKeptRelease:output_type -> slipway.v1.Document
-	57,  // 418: slipway.v1.Control.UploadReleaseFile:output_type -> slipway.v1.UploadSourceReply
-	0,   // 419: slipway.v1.Control.KeepRelease:output_type -> slipway.v1.Empty
-	94,  // 420: slipway.v1.Control.ReadReleaseFile:output_type -> slipway.v1.BackupChunk
-	2,   // 421: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
-	2,   // 422: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
-	2,   // 423: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
-	1,   // 424: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
-	1,   // 425: slipway.v1.Control.ShareRegistry:output_type -> slipway.v1.Document
-	0,   // 426: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
-	2,   // 427: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
-	1,   // 428: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
-	0,   // 429: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
-	0,   // 430: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
-	0,   // 431: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
-	1,   // 432: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
-	1,   // 433: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
-	0,   // 434: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
-	2,   // 435: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
-	1,   // 436: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
-	0,   // 437: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
-	1,   // 438: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
-	0,   // 439: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
-	0,   // 440: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
-	2,   // 441: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
-	1,   // 442: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
-	0,   // 443: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
-	2,   // 444: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
-	1,   // 445: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
-	1,   // 446: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
-	0,   // 447: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
-	0,   // 448: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
-	1,   // 449: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
-	0,   // 450: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
-	2,   // 451: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
-	123, // 452: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
-	0,   // 453: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
-	123, // 454: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
-	1,   // 455: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
-	1,   // 456: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
-	0,   // 457: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
-	1,   // 458: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
-	0,   // 459: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
-	0,   // 460: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
-	0,   // 461: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
-	1,   // 462: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
-	133, // 463: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
-	135, // 464: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
-	1,   // 465: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
-	1,   // 466: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
-	0,   // 467: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
-	135, // 468: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
-	1,   // 469: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
-	143, // 470: slipway.v1.Control.Invite:output_type -> slipway.v1.PassReply
-	143, // 471: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
-	143, // 472: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
-	0,   // 473: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
-	246, // [246:474] is the sub-list for method output_type
-	18,  // [18:246] is the sub-list for method input_type
-	18,  // [18:18] is the sub-list for extension type_name
-	18,  // [18:18] is the sub-list for extension extendee
-	0,   // [0:18] is the sub-list for field type_name
+	158, // 4: slipway.v1.CreateBuildRequest.variables:type_name -> slipway.v1.CreateBuildRequest.VariablesEntry
+	159, // 5: slipway.v1.EnvReply.env:type_name -> slipway.v1.EnvReply.EnvEntry
+	160, // 6: slipway.v1.EnvReply.file_values:type_name -> slipway.v1.EnvReply.FileValuesEntry
+	161, // 7: slipway.v1.SetEnvRequest.set:type_name -> slipway.v1.SetEnvRequest.SetEntry
+	79,  // 8: slipway.v1.WhatIfRequest.add_nodes:type_name -> slipway.v1.NewNodes
+	80,  // 9: slipway.v1.WhatIfRequest.scale:type_name -> slipway.v1.NewScale
+	162, // 10: slipway.v1.WhatIfRequest.set:type_name -> slipway.v1.WhatIfRequest.SetEntry
+	163, // 11: slipway.v1.NewScale.counts:type_name -> slipway.v1.NewScale.CountsEntry
+	164, // 12: slipway.v1.UpdateNodeRequest.labels:type_name -> slipway.v1.UpdateNodeRequest.LabelsEntry
+	165, // 13: slipway.v1.PutDNSProviderRequest.variables:type_name -> slipway.v1.PutDNSProviderRequest.VariablesEntry
+	132, // 14: slipway.v1.FinishLoginRequest.begun:type_name -> slipway.v1.BeginLoginRequest
+	166, // 15: slipway.v1.RunRequest.env:type_name -> slipway.v1.RunRequest.EnvEntry
+	149, // 16: slipway.v1.Frame.open:type_name -> slipway.v1.Open
+	150, // 17: slipway.v1.Frame.resize:type_name -> slipway.v1.Resize
+	151, // 18: slipway.v1.Frame.exit:type_name -> slipway.v1.Exit
+	152, // 19: slipway.v1.Frame.failure:type_name -> slipway.v1.Failure
+	3,   // 20: slipway.v1.Control.GetRack:input_type -> slipway.v1.GetRackRequest
+	8,   // 21: slipway.v1.Control.ListTroubles:input_type -> slipway.v1.AppRequest
+	6,   // 22: slipway.v1.Control.Events:input_type -> slipway.v1.EventsRequest
+	153, // 23: slipway.v1.Control.GetDisks:input_type -> slipway.v1.DisksRequest
+	154, // 24: slipway.v1.Control.FreeDisks:input_type -> slipway.v1.FreeDisksRequest
+	3,   // 25: slipway.v1.Control.ExportRack:input_type -> slipway.v1.GetRackRequest
+	4,   // 26: slipway.v1.Control.ApplyRack:input_type -> slipway.v1.ApplyRackRequest
+	7,   // 27: slipway.v1.Control.ListApps:input_type -> slipway.v1.ListAppsRequest
+	8,   // 28: slipway.v1.Control.GetApp:input_type -> slipway.v1.AppRequest
+	8,   // 29: slipway.v1.Control.CreateApp:input_type -> slipway.v1.AppRequest
+	8,   // 30: slipway.v1.Control.DeleteApp:input_type -> slipway.v1.AppRequest
+	44,  // 31: slipway.v1.Control.LockApp:input_type -> slipway.v1.LockAppRequest
+	8,   // 32: slipway.v1.Control.MoveApp:input_type -> slipway.v1.AppRequest
+	9,   // 33: slipway.v1.Control.ListTeams:input_type -> slipway.v1.ListTeamsRequest
+	10,  // 34: slipway.v1.Control.PutTeam:input_type -> slipway.v1.PutTeamRequest
+	11,  // 35: slipway.v1.Control.RemoveTeam:input_type -> slipway.v1.TeamRequest
+	49,  // 36: slipway.v1.Control.ExpireApp:input_type -> slipway.v1.ExpireAppRequest
+	8,   // 37: slipway.v1.Control.GetNetwork:input_type -> slipway.v1.AppRequest
+	48,  // 38: slipway.v1.Control.CloseNetwork:input_type -> slipway.v1.CloseNetworkRequest
+	8,   // 39: slipway.v1.Control.StopApp:input_type -> slipway.v1.AppRequest
+	8,   // 40: slipway.v1.Control.StartApp:input_type -> slipway.v1.AppRequest
+	62,  // 41: slipway.v1.Control.RenameApp:input_type -> slipway.v1.RenameAppRequest
+	8,   // 42: slipway.v1.Control.GetManifest:input_type -> slipway.v1.AppRequest
+	59,  // 43: slipway.v1.Control.ChangeManifest:input_type -> slipway.v1.ChangeManifestRequest
+	60,  // 44: slipway.v1.Control.ListTemplates:input_type -> slipway.v1.TemplateRequest
+	60,  // 45: slipway.v1.Control.GetTemplate:input_type -> slipway.v1.TemplateRequest
+	3,   // 46: slipway.v1.Control.ListCatalogues:input_type -> slipway.v1.GetRackRequest
+	61,  // 47: slipway.v1.Control.PutCatalogue:input_type -> slipway.v1.CatalogueRequest
+	63,  // 48: slipway.v1.Control.ListSharedVariables:input_type -> slipway.v1.SharedVariableRequest
+	63,  // 49: slipway.v1.Control.PutSharedVariable:input_type -> slipway.v1.SharedVariableRequest
+	63,  // 50: slipway.v1.Control.RemoveSharedVariable:input_type -> slipway.v1.SharedVariableRequest
+	64,  // 51: slipway.v1.Control.SetRackDomain:input_type -> slipway.v1.RackDomainRequest
+	50,  // 52: slipway.v1.Control.PauseApp:input_type -> slipway.v1.PauseAppRequest
+	39,  // 53: slipway.v1.Control.ResumeApp:input_type -> slipway.v1.ServiceRequest
+	8,   // 54: slipway.v1.Control.CancelDeployment:input_type -> slipway.v1.AppRequest
+	8,   // 55: slipway.v1.Control.ContinueDeployment:input_type -> slipway.v1.AppRequest
+	8,   // 56: slipway.v1.Control.ListVolumes:input_type -> slipway.v1.AppRequest
+	8,   // 57: slipway.v1.Control.ListVolumeRecords:input_type -> slipway.v1.AppRequest
+	26,  // 58: slipway.v1.Control.GiveUpVolume:input_type -> slipway.v1.VolumeRequest
+	26,  // 59: slipway.v1.Control.RevertVolume:input_type -> slipway.v1.VolumeRequest
+	26,  // 60: slipway.v1.Control.MoveVolume:input_type -> slipway.v1.VolumeRequest
+	26,  // 61: slipway.v1.Control.BackUpVolume:input_type -> slipway.v1.VolumeRequest
+	26,  // 62: slipway.v1.Control.DeleteVolumeBackup:input_type -> slipway.v1.VolumeRequest
+	26,  // 63: slipway.v1.Control.ForceFailover:input_type -> slipway.v1.VolumeRequest
+	8,   // 64: slipway.v1.Control.ListAppBackups:input_type -> slipway.v1.AppRequest
+	25,  // 65: slipway.v1.Control.BackUpApp:input_type -> slipway.v1.AppBackupRequest
+	25,  // 66: slipway.v1.Control.DeleteAppBackup:input_type -> slipway.v1.AppBackupRequest
+	27,  // 67: slipway.v1.Control.UpgradeResource:input_type -> slipway.v1.UpgradeResourceRequest
+	28,  // 68: slipway.v1.Control.ChangePassword:input_type -> slipway.v1.ChangePasswordRequest
+	26,  // 69: slipway.v1.Control.PruneVolume:input_type -> slipway.v1.VolumeRequest
+	46,  // 70: slipway.v1.Control.BeginRestore:input_type -> slipway.v1.BeginRestoreRequest
+	45,  // 71: slipway.v1.Control.BeginClone:input_type -> slipway.v1.CloneAppRequest
+	47,  // 72: slipway.v1.Control.ListOperations:input_type -> slipway.v1.OperationRequest
+	47,  // 73: slipway.v1.Control.GetOperation:input_type -> slipway.v1.OperationRequest
+	47,  // 74: slipway.v1.Control.CancelOperation:input_type -> slipway.v1.OperationRequest
+	7,   // 75: slipway.v1.Control.ListDeleted:input_type -> slipway.v1.ListAppsRequest
+	8,   // 76: slipway.v1.Control.UndeleteApp:input_type -> slipway.v1.AppRequest
+	8,   // 77: slipway.v1.Control.ListDomains:input_type -> slipway.v1.AppRequest
+	8,   // 78: slipway.v1.Control.CheckDomains:input_type -> slipway.v1.AppRequest
+	21,  // 79: slipway.v1.Control.MoveDomain:input_type -> slipway.v1.MoveDomainRequest
+	20,  // 80: slipway.v1.Control.AddDomains:input_type -> slipway.v1.DomainsRequest
+	20,  // 81: slipway.v1.Control.RemoveDomains:input_type -> slipway.v1.DomainsRequest
+	20,  // 82: slipway.v1.Control.FindDomains:input_type -> slipway.v1.DomainsRequest
+	8,   // 83: slipway.v1.Control.ListBalancers:input_type -> slipway.v1.AppRequest
+	12,  // 84: slipway.v1.Control.QueryMetrics:input_type -> slipway.v1.MetricsRequest
+	53,  // 85: slipway.v1.Control.HasSource:input_type -> slipway.v1.HasSourceRequest
+	56,  // 86: slipway.v1.Control.UploadSource:input_type -> slipway.v1.UploadSourceRequest
+	58,  // 87: slipway.v1.Control.CreateBuild:input_type -> slipway.v1.CreateBuildRequest
+	8,   // 88: slipway.v1.Control.ListBuilds:input_type -> slipway.v1.AppRequest
+	23,  // 89: slipway.v1.Control.GetBuild:input_type -> slipway.v1.ObjectRequest
+	23,  // 90: slipway.v1.Control.ExportBuild:input_type -> slipway.v1.ObjectRequest
+	67,  // 91: slipway.v1.Control.ImportBuild:input_type -> slipway.v1.ImportBuildRequest
+	68,  // 92: slipway.v1.Control.WatchBuild:input_type -> slipway.v1.WatchBuildRequest
+	8,   // 93: slipway.v1.Control.ListReleases:input_type -> slipway.v1.AppRequest
+	23,  // 94: slipway.v1.Control.GetRelease:input_type -> slipway.v1.ObjectRequest
+	69,  // 95: slipway.v1.Control.DiffReleases:input_type -> slipway.v1.DiffReleasesRequest
+	23,  // 96: slipway.v1.Control.GetEnv:input_type -> slipway.v1.ObjectRequest
+	71,  // 97: slipway.v1.Control.SetEnv:input_type -> slipway.v1.SetEnvRequest
+	23,  // 98: slipway.v1.Control.Promote:input_type -> slipway.v1.ObjectRequest
+	23,  // 99: slipway.v1.Control.PromoteRehearsed:input_type -> slipway.v1.ObjectRequest
+	23,  // 100: slipway.v1.Control.PromoteResources:input_type -> slipway.v1.ObjectRequest
+	23,  // 101: slipway.v1.Control.Rollback:input_type -> slipway.v1.ObjectRequest
+	8,   // 102: slipway.v1.Control.ListPipelines:input_type -> slipway.v1.AppRequest
+	72,  // 103: slipway.v1.Control.SetPipeline:input_type -> slipway.v1.SetPipelineRequest
+	73,  // 104: slipway.v1.Control.FreezeApp:input_type -> slipway.v1.FreezeAppRequest
+	74,  // 105: slipway.v1.Control.PromoteFrom:input_type -> slipway.v1.ProposeRequest
+	74,  // 106: slipway.v1.Control.Propose:input_type -> slipway.v1.ProposeRequest
+	8,   // 107: slipway.v1.Control.ListProposals:input_type -> slipway.v1.AppRequest
+	75,  // 108: slipway.v1.Control.GetProposal:input_type -> slipway.v1.GetProposalRequest
+	23,  // 109: slipway.v1.Control.ApproveProposal:input_type -> slipway.v1.ObjectRequest
+	23,  // 110: slipway.v1.Control.RejectProposal:input_type -> slipway.v1.ObjectRequest
+	51,  // 111: slipway.v1.Control.Deploy:input_type -> slipway.v1.DeployRequest
+	52,  // 112: slipway.v1.Control.WaitForDeploy:input_type -> slipway.v1.WaitForDeployRequest
+	8,   // 113: slipway.v1.Control.ListDeployments:input_type -> slipway.v1.AppRequest
+	23,  // 114: slipway.v1.Control.GetDeployment:input_type -> slipway.v1.ObjectRequest
+	23,  // 115: slipway.v1.Control.WatchDeployment:input_type -> slipway.v1.ObjectRequest
+	8,   // 116: slipway.v1.Control.ListServices:input_type -> slipway.v1.AppRequest
+	76,  // 117: slipway.v1.Control.Scale:input_type -> slipway.v1.ScaleRequest
+	39,  // 118: slipway.v1.Control.Restart:input_type -> slipway.v1.ServiceRequest
+	8,   // 119: slipway.v1.Control.ListResources:input_type -> slipway.v1.AppRequest
+	23,  // 120: slipway.v1.Control.DeleteResource:input_type -> slipway.v1.ObjectRequest
+	22,  // 121: slipway.v1.Control.MoveResource:input_type -> slipway.v1.MoveResourceRequest
+	8,   // 122: slipway.v1.Control.ListBackups:input_type -> slipway.v1.AppRequest
+	23,  // 123: slipway.v1.Control.CreateBackup:input_type -> slipway.v1.ObjectRequest
+	23,  // 124: slipway.v1.Control.TryBackup:input_type -> slipway.v1.ObjectRequest
+	23,  // 125: slipway.v1.Control.DeleteBackup:input_type -> slipway.v1.ObjectRequest
+	23,  // 126: slipway.v1.Control.ReadBackup:input_type -> slipway.v1.ObjectRequest
+	23,  // 127: slipway.v1.Control.GetArchive:input_type -> slipway.v1.ObjectRequest
+	23,  // 128: slipway.v1.Control.CreateBaseBackup:input_type -> slipway.v1.ObjectRequest
+	24,  // 129: slipway.v1.Control.FindPoint:input_type -> slipway.v1.PointRequest
+	24,  // 130: slipway.v1.Control.StartPointRestore:input_type -> slipway.v1.PointRequest
+	32,  // 131: slipway.v1.Control.GetBackupStore:input_type -> slipway.v1.GetBackupStoreRequest
+	33,  // 132: slipway.v1.Control.PutBackupStore:input_type -> slipway.v1.PutBackupStoreRequest
+	34,  // 133: slipway.v1.Control.RemoveBackupStore:input_type -> slipway.v1.RemoveBackupStoreRequest
+	35,  // 134: slipway.v1.Control.SetRecoveryKey:input_type -> slipway.v1.SetRecoveryKeyRequest
+	32,  // 135: slipway.v1.Control.CheckBucket:input_type -> slipway.v1.GetBackupStoreRequest
+	36,  // 136: slipway.v1.Control.GetAWS:input_type -> slipway.v1.GetAWSRequest
+	37,  // 137: slipway.v1.Control.PutAWS:input_type -> slipway.v1.PutAWSRequest
+	38,  // 138: slipway.v1.Control.RemoveAWS:input_type -> slipway.v1.RemoveAWSRequest
+	3,   // 139: slipway.v1.Control.ListGitHosts:input_type -> slipway.v1.GetRackRequest
+	65,  // 140: slipway.v1.Control.ListRepositories:input_type -> slipway.v1.ListRepositoriesRequest
+	13,  // 141: slipway.v1.Control.PutGitHost:input_type -> slipway.v1.GitHostRequest
+	13,  // 142: slipway.v1.Control.RemoveGitHost:input_type -> slipway.v1.GitHostRequest
+	8,   // 143: slipway.v1.Control.ListGit:input_type -> slipway.v1.AppRequest
+	14,  // 144: slipway.v1.Control.ConnectGit:input_type -> slipway.v1.ConnectGitRequest
+	8,   // 145: slipway.v1.Control.DisconnectGit:input_type -> slipway.v1.AppRequest
+	15,  // 146: slipway.v1.Control.DeployGit:input_type -> slipway.v1.GitRunRequest
+	19,  // 147: slipway.v1.Control.SetPreviews:input_type -> slipway.v1.SetPreviewsRequest
+	15,  // 148: slipway.v1.Control.ApprovePreview:input_type -> slipway.v1.GitRunRequest
+	16,  // 149: slipway.v1.Control.PauseGit:input_type -> slipway.v1.PauseGitRequest
+	8,   // 150: slipway.v1.Control.GetVisitorLogin:input_type -> slipway.v1.AppRequest
+	17,  // 151: slipway.v1.Control.VisitPreview:input_type -> slipway.v1.VisitPreviewRequest
+	8,   // 152: slipway.v1.Control.ListTimers:input_type -> slipway.v1.AppRequest
+	43,  // 153: slipway.v1.Control.SetTimer:input_type -> slipway.v1.SetTimerRequest
+	23,  // 154: slipway.v1.Control.RunTimer:input_type -> slipway.v1.ObjectRequest
+	40,  // 155: slipway.v1.Control.RunJob:input_type -> slipway.v1.RunJobRequest
+	8,   // 156: slipway.v1.Control.ListJobs:input_type -> slipway.v1.AppRequest
+	41,  // 157: slipway.v1.Control.GetJob:input_type -> slipway.v1.GetJobRequest
+	23,  // 158: slipway.v1.Control.CancelJob:input_type -> slipway.v1.ObjectRequest
+	23,  // 159: slipway.v1.Control.RetryJob:input_type -> slipway.v1.ObjectRequest
+	0,   // 160: slipway.v1.Control.ListQueues:input_type -> slipway.v1.Empty
+	42,  // 161: slipway.v1.Control.PutQueue:input_type -> slipway.v1.QueueRequest
+	42,  // 162: slipway.v1.Control.RemoveQueue:input_type -> slipway.v1.QueueRequest
+	146, // 163: slipway.v1.Control.ListProcesses:input_type -> slipway.v1.ListProcessesRequest
+	23,  // 164: slipway.v1.Control.GetProcess:input_type -> slipway.v1.ObjectRequest
+	23,  // 165: slipway.v1.Control.StopProcess:input_type -> slipway.v1.ObjectRequest
+	147, // 166: slipway.v1.Control.Run:input_type -> slipway.v1.RunRequest
+	148, // 167: slipway.v1.Control.Session:input_type -> slipway.v1.Frame
+	23,  // 168: slipway.v1.Control.GetWhy:input_type -> slipway.v1.ObjectRequest
+	39,  // 169: slipway.v1.Control.Explain:input_type -> slipway.v1.ServiceRequest
+	77,  // 170: slipway.v1.Control.WhyNot:input_type -> slipway.v1.WhyNotRequest
+	78,  // 171: slipway.v1.Control.WhatIf:input_type -> slipway.v1.WhatIfRequest
+	82,  // 172: slipway.v1.Control.ListRisks:input_type -> slipway.v1.ListRisksRequest
+	81,  // 173: slipway.v1.Control.Capacity:input_type -> slipway.v1.CapacityRequest
+	5,   // 174: slipway.v1.Control.ListNodes:input_type -> slipway.v1.ListNodesRequest
+	83,  // 175: slipway.v1.Control.GetNode:input_type -> slipway.v1.NodeRequest
+	83,  // 176: slipway.v1.Control.PlanDrain:input_type -> slipway.v1.NodeRequest
+	84,  // 177: slipway.v1.Control.UpdateNode:input_type -> slipway.v1.UpdateNodeRequest
+	85,  // 178: slipway.v1.Control.SpreadCopies:input_type -> slipway.v1.SpreadCopiesRequest
+	83,  // 179: slipway.v1.Control.RemoveNode:input_type -> slipway.v1.NodeRequest
+	144, // 180: slipway.v1.Control.ListPools:input_type -> slipway.v1.ListPoolsRequest
+	145, // 181: slipway.v1.Control.PutPool:input_type -> slipway.v1.PutPoolRequest
+	86,  // 182: slipway.v1.Control.ListServers:input_type -> slipway.v1.ListServersRequest
+	90,  // 183: slipway.v1.Control.RemoveServer:input_type -> slipway.v1.ServerRequest
+	88,  // 184: slipway.v1.Control.PlanUpgrade:input_type -> slipway.v1.PlanUpgradeRequest
+	89,  // 185: slipway.v1.Control.FinishUpgrade:input_type -> slipway.v1.FinishUpgradeRequest
+	3,   // 186: slipway.v1.Control.GetEncryption:input_type -> slipway.v1.GetRackRequest
+	87,  // 187: slipway.v1.Control.SetEncryption:input_type -> slipway.v1.SetEncryptionRequest
+	91,  // 188: slipway.v1.Control.ListAuthorities:input_type -> slipway.v1.ListAuthoritiesRequest
+	92,  // 189: slipway.v1.Control.RotateAuthority:input_type -> slipway.v1.RotateAuthorityRequest
+	93,  // 190: slipway.v1.Control.Backup:input_type -> slipway.v1.BackupRequest
+	3,   // 191: slipway.v1.Control.GetKeptRelease:input_type -> slipway.v1.GetRackRequest
+	30,  // 192: slipway.v1.Control.UploadReleaseFile:input_type -> slipway.v1.UploadReleaseFileRequest
+	29,  // 193: slipway.v1.Control.KeepRelease:input_type -> slipway.v1.KeepReleaseRequest
+	31,  // 194: slipway.v1.Control.ReadReleaseFile:input_type -> slipway.v1.ReleaseFileRequest
+	95,  // 195: slipway.v1.Control.ListImages:input_type -> slipway.v1.ListImagesRequest
+	96,  // 196: slipway.v1.Control.PushImage:input_type -> slipway.v1.PushImageRequest
+	117, // 197: slipway.v1.Control.ListRegistries:input_type -> slipway.v1.ListRegistriesRequest
+	118, // 198: slipway.v1.Control.PutRegistry:input_type -> slipway.v1.PutRegistryRequest
+	119, // 199: slipway.v1.Control.ShareRegistry:input_type -> slipway.v1.ShareRegistryRequest
+	120, // 200: slipway.v1.Control.RemoveRegistry:input_type -> slipway.v1.RemoveRegistryRequest
+	97,  // 201: slipway.v1.Control.ListCertificates:input_type -> slipway.v1.ListCertificatesRequest
+	98,  // 202: slipway.v1.Control.PutCertificate:input_type -> slipway.v1.PutCertificateRequest
+	99,  // 203: slipway.v1.Control.RemoveCertificate:input_type -> slipway.v1.CertificateRequest
+	99,  // 204: slipway.v1.Control.RenewCertificate:input_type -> slipway.v1.CertificateRequest
+	100, // 205: slipway.v1.Control.UseCertificate:input_type -> slipway.v1.UseCertificateRequest
+	101, // 206: slipway.v1.Control.GetCertificateAuthority:input_type -> slipway.v1.GetCertificateAuthorityRequest
+	102, // 207: slipway.v1.Control.PutCertificateAuthority:input_type -> slipway.v1.PutCertificateAuthorityRequest
+	103, // 208: slipway.v1.Control.RemoveCertificateAuthority:input_type -> slipway.v1.RemoveCertificateAuthorityRequest
+	104, // 209: slipway.v1.Control.ListDNSProviders:input_type -> slipway.v1.ListDNSProvidersRequest
+	105, // 210: slipway.v1.Control.PutDNSProvider:input_type -> slipway.v1.PutDNSProviderRequest
+	106, // 211: slipway.v1.Control.RemoveDNSProvider:input_type -> slipway.v1.RemoveDNSProviderRequest
+	107, // 212: slipway.v1.Control.GetEdge:input_type -> slipway.v1.GetEdgeRequest
+	108, // 213: slipway.v1.Control.PutAddress:input_type -> slipway.v1.PutAddressRequest
+	109, // 214: slipway.v1.Control.RemoveAddress:input_type -> slipway.v1.RemoveAddressRequest
+	110, // 215: slipway.v1.Control.ListDrains:input_type -> slipway.v1.ListDrainsRequest
+	111, // 216: slipway.v1.Control.PutDrain:input_type -> slipway.v1.PutDrainRequest
+	112, // 217: slipway.v1.Control.RemoveDrain:input_type -> slipway.v1.DrainRequest
+	112, // 218: slipway.v1.Control.TestDrain:input_type -> slipway.v1.DrainRequest
+	8,   // 219: slipway.v1.Control.ListChannels:input_type -> slipway.v1.AppRequest
+	113, // 220: slipway.v1.Control.PutChannel:input_type -> slipway.v1.PutChannelRequest
+	114, // 221: slipway.v1.Control.RemoveChannel:input_type -> slipway.v1.ChannelRequest
+	114, // 222: slipway.v1.Control.TestChannel:input_type -> slipway.v1.ChannelRequest
+	115, // 223: slipway.v1.Control.Silence:input_type -> slipway.v1.SilenceRequest
+	116, // 224: slipway.v1.Control.PublishConsole:input_type -> slipway.v1.PublishConsoleRequest
+	121, // 225: slipway.v1.Control.ListTokens:input_type -> slipway.v1.ListTokensRequest
+	122, // 226: slipway.v1.Control.CreateToken:input_type -> slipway.v1.CreateTokenRequest
+	124, // 227: slipway.v1.Control.DeleteToken:input_type -> slipway.v1.TokenRequest
+	125, // 228: slipway.v1.Control.RotateJoinToken:input_type -> slipway.v1.RotateJoinTokenRequest
+	126, // 229: slipway.v1.Control.GetLogins:input_type -> slipway.v1.GetLoginsRequest
+	127, // 230: slipway.v1.Control.PutLoginProvider:input_type -> slipway.v1.PutLoginProviderRequest
+	128, // 231: slipway.v1.Control.RemoveLoginProvider:input_type -> slipway.v1.RemoveLoginProviderRequest
+	129, // 232: slipway.v1.Control.PutLoginRule:input_type -> slipway.v1.PutLoginRuleRequest
+	130, // 233: slipway.v1.Control.RemoveLoginRule:input_type -> slipway.v1.LoginNameRequest
+	130, // 234: slipway.v1.Control.RemovePerson:input_type -> slipway.v1.LoginNameRequest
+	130, // 235: slipway.v1.Control.AdmitPerson:input_type -> slipway.v1.LoginNameRequest
+	131, // 236: slipway.v1.Control.GetLoginProvider:input_type -> slipway.v1.GetLoginProviderRequest
+	132, // 237: slipway.v1.Control.BeginLogin:input_type -> slipway.v1.BeginLoginRequest
+	134, // 238: slipway.v1.Control.FinishLogin:input_type -> slipway.v1.FinishLoginRequest
+	136, // 239: slipway.v1.Control.BeginDeviceLogin:input_type -> slipway.v1.BeginDeviceLoginRequest
+	137, // 240: slipway.v1.Control.GetDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	137, // 241: slipway.v1.Control.DenyDeviceLogin:input_type -> slipway.v1.DeviceLoginRequest
+	138, // 242: slipway.v1.Control.LogInJob:input_type -> slipway.v1.LogInJobRequest
+	139, // 243: slipway.v1.Control.GetCaller:input_type -> slipway.v1.GetCallerRequest
+	122, // 244: slipway.v1.Control.Invite:input_type -> slipway.v1.CreateTokenRequest
+	140, // 245: slipway.v1.Control.OpenConsole:input_type -> slipway.v1.OpenConsoleRequest
+	141, // 246: slipway.v1.Control.SignIn:input_type -> slipway.v1.SignInRequest
+	142, // 247: slipway.v1.Control.SignOut:input_type -> slipway.v1.SignOutRequest
+	1,   // 248: slipway.v1.Control.GetRack:output_type -> slipway.v1.Document
+	2,   // 249: slipway.v1.Control.ListTroubles:output_type -> slipway.v1.Documents
+	1,   // 250: slipway.v1.Control.Events:output_type -> slipway.v1.Document
+	1,   // 251: slipway.v1.Control.GetDisks:output_type -> slipway.v1.Document
+	1,   // 252: slipway.v1.Control.FreeDisks:output_type -> slipway.v1.Document
+	1,   // 253: slipway.v1.Control.ExportRack:output_type -> slipway.v1.Document
+	1,   // 254: slipway.v1.Control.ApplyRack:output_type -> slipway.v1.Document
+	2,   // 255: slipway.v1.Control.ListApps:output_type -> slipway.v1.Documents
+	1,   // 256: slipway.v1.Control.GetApp:output_type -> slipway.v1.Document
+	1,   // 257: slipway.v1.Control.CreateApp:output_type -> slipway.v1.Document
+	0,   // 258: slipway.v1.Control.DeleteApp:output_type -> slipway.v1.Empty
+	0,   // 259: slipway.v1.Control.LockApp:output_type -> slipway.v1.Empty
+	0,   // 260: slipway.v1.Control.MoveApp:output_type -> slipway.v1.Empty
+	2,   // 261: slipway.v1.Control.ListTeams:output_type -> slipway.v1.Documents
+	1,   // 262: slipway.v1.Control.PutTeam:output_type -> slipway.v1.Document
+	0,   // 263: slipway.v1.Control.RemoveTeam:output_type -> slipway.v1.Empty
+	0,   // 264: slipway.v1.Control.ExpireApp:output_type -> slipway.v1.Empty
+	1,   // 265: slipway.v1.Control.GetNetwork:output_type -> slipway.v1.Document
+	0,   // 266: slipway.v1.Control.CloseNetwork:output_type -> slipway.v1.Empty
+	1,   // 267: slipway.v1.Control.StopApp:output_type -> slipway.v1.Document
+	1,   // 268: slipway.v1.Control.StartApp:output_type -> slipway.v1.Document
+	1,   // 269: slipway.v1.Control.RenameApp:output_type -> slipway.v1.Document
+	1,   // 270: slipway.v1.Control.GetManifest:output_type -> slipway.v1.Document
+	1,   // 271: slipway.v1.Control.ChangeManifest:output_type -> slipway.v1.Document
+	1,   // 272: slipway.v1.Control.ListTemplates:output_type -> slipway.v1.Document
+	1,   // 273: slipway.v1.Control.GetTemplate:output_type -> slipway.v1.Document
+	1,   // 274: slipway.v1.Control.ListCatalogues:output_type -> slipway.v1.Document
+	0,   // 275: slipway.v1.Control.PutCatalogue:output_type -> slipway.v1.Empty
+	2,   // 276: slipway.v1.Control.ListSharedVariables:output_type -> slipway.v1.Documents
+	0,   // 277: slipway.v1.Control.PutSharedVariable:output_type -> slipway.v1.Empty
+	0,   // 278: slipway.v1.Control.RemoveSharedVariable:output_type -> slipway.v1.Empty
+	0,   // 279: slipway.v1.Control.SetRackDomain:output_type -> slipway.v1.Empty
+	1,   // 280: slipway.v1.Control.PauseApp:output_type -> slipway.v1.Document
+	1,   // 281: slipway.v1.Control.ResumeApp:output_type -> slipway.v1.Document
+	1,   // 282: slipway.v1.Control.CancelDeployment:output_type -> slipway.v1.Document
+	1,   // 283: slipway.v1.Control.ContinueDeployment:output_type -> slipway.v1.Document
+	2,   // 284: slipway.v1.Control.ListVolumes:output_type -> slipway.v1.Documents
+	2,   // 285: slipway.v1.Control.ListVolumeRecords:output_type -> slipway.v1.Documents
+	1,   // 286: slipway.v1.Control.GiveUpVolume:output_type -> slipway.v1.Document
+	1,   // 287: slipway.v1.Control.RevertVolume:output_type -> slipway.v1.Document
+	1,   // 288: slipway.v1.Control.MoveVolume:output_type -> slipway.v1.Document
+	1,   // 289: slipway.v1.Control.BackUpVolume:output_type -> slipway.v1.Document
+	0,   // 290: slipway.v1.Control.DeleteVolumeBackup:output_type -> slipway.v1.Empty
+	1,   // 291: slipway.v1.Control.ForceFailover:output_type -> slipway.v1.Document
+	2,   // 292: slipway.v1.Control.ListAppBackups:output_type -> slipway.v1.Documents
+	1,   // 293: slipway.v1.Control.BackUpApp:output_type -> slipway.v1.Document
+	0,   // 294: slipway.v1.Control.DeleteAppBackup:output_type -> slipway.v1.Empty
+	1,   // 295: slipway.v1.Control.UpgradeResource:output_type -> slipway.v1.Document
+	1,   // 296: slipway.v1.Control.ChangePassword:output_type -> slipway.v1.Document
+	1,   // 297: slipway.v1.Control.PruneVolume:output_type -> slipway.v1.Document
+	1,   // 298: slipway.v1.Control.BeginRestore:output_type -> slipway.v1.Document
+	1,   // 299: slipway.v1.Control.BeginClone:output_type -> slipway.v1.Document
+	2,   // 300: slipway.v1.Control.ListOperations:output_type -> slipway.v1.Documents
+	1,   // 301: slipway.v1.Control.GetOperation:output_type -> slipway.v1.Document
+	1,   // 302: slipway.v1.Control.CancelOperation:output_type -> slipway.v1.Document
+	2,   // 303: slipway.v1.Control.ListDeleted:output_type -> slipway.v1.Documents
+	1,   // 304: slipway.v1.Control.UndeleteApp:output_type -> slipway.v1.Document
+	2,   // 305: slipway.v1.Control.ListDomains:output_type -> slipway.v1.Documents
+	2,   // 306: slipway.v1.Control.CheckDomains:output_type -> slipway.v1.Documents
+	1,   // 307: slipway.v1.Control.MoveDomain:output_type -> slipway.v1.Document
+	2,   // 308: slipway.v1.Control.AddDomains:output_type -> slipway.v1.Documents
+	0,   // 309: slipway.v1.Control.RemoveDomains:output_type -> slipway.v1.Empty
+	2,   // 310: slipway.v1.Control.FindDomains:output_type -> slipway.v1.Documents
+	2,   // 311: slipway.v1.Control.ListBalancers:output_type -> slipway.v1.Documents
+	1,   // 312: slipway.v1.Control.QueryMetrics:output_type -> slipway.v1.Document
+	54,  // 313: slipway.v1.Control.HasSource:output_type -> slipway.v1.HasSourceReply
+	57,  // 314: slipway.v1.Control.UploadSource:output_type -> slipway.v1.UploadSourceReply
+	1,   // 315: slipway.v1.Control.CreateBuild:output_type -> slipway.v1.Document
+	2,   // 316: slipway.v1.Control.ListBuilds:output_type -> slipway.v1.Documents
+	1,   // 317: slipway.v1.Control.GetBuild:output_type -> slipway.v1.Document
+	66,  // 318: slipway.v1.Control.ExportBuild:output_type -> slipway.v1.BuildChunk
+	1,   // 319: slipway.v1.Control.ImportBuild:output_type -> slipway.v1.Document
+	148, // 320: slipway.v1.Control.WatchBuild:output_type -> slipway.v1.Frame
+	2,   // 321: slipway.v1.Control.ListReleases:output_type -> slipway.v1.Documents
+	1,   // 322: slipway.v1.Control.GetRelease:output_type -> slipway.v1.Document
+	1,   // 323: slipway.v1.Control.DiffReleases:output_type -> slipway.v1.Document
+	70,  // 324: slipway.v1.Control.GetEnv:output_type -> slipway.v1.EnvReply
+	1,   // 325: slipway.v1.Control.SetEnv:output_type -> slipway.v1.Document
+	1,   // 326: slipway.v1.Control.Promote:output_type -> slipway.v1.Document
+	1,   // 327: slipway.v1.Control.PromoteRehearsed:output_type -> slipway.v1.Document
+	1,   // 328: slipway.v1.Control.PromoteResources:output_type -> slipway.v1.Document
+	1,   // 329: slipway.v1.Control.Rollback:output_type -> slipway.v1.Document
+	2,   // 330: slipway.v1.Control.ListPipelines:output_type -> slipway.v1.Documents
+	0,   // 331: slipway.v1.Control.SetPipeline:output_type -> slipway.v1.Empty
+	0,   // 332: slipway.v1.Control.FreezeApp:output_type -> slipway.v1.Empty
+	1,   // 333: slipway.v1.Control.PromoteFrom:output_type -> slipway.v1.Document
+	1,   // 334: slipway.v1.Control.Propose:output_type -> slipway.v1.Document
+	2,   // 335: slipway.v1.Control.ListProposals:output_type -> slipway.v1.Documents
+	1,   // 336: slipway.v1.Control.GetProposal:output_type -> slipway.v1.Document
+	1,   // 337: slipway.v1.Control.ApproveProposal:output_type -> slipway.v1.Document
+	1,   // 338: slipway.v1.Control.RejectProposal:output_type -> slipway.v1.Document
+	1,   // 339: slipway.v1.Control.Deploy:output_type -> slipway.v1.Document
+	1,   // 340: slipway.v1.Control.WaitForDeploy:output_type -> slipway.v1.Document
+	2,   // 341: slipway.v1.Control.ListDeployments:output_type -> slipway.v1.Documents
+	1,   // 342: slipway.v1.Control.GetDeployment:output_type -> slipway.v1.Document
+	1,   // 343: slipway.v1.Control.WatchDeployment:output_type -> slipway.v1.Document
+	2,   // 344: slipway.v1.Control.ListServices:output_type -> slipway.v1.Documents
+	1,   // 345: slipway.v1.Control.Scale:output_type -> slipway.v1.Document
+	0,   // 346: slipway.v1.Control.Restart:output_type -> slipway.v1.Empty
+	2,   // 347: slipway.v1.Control.ListResources:output_type -> slipway.v1.Documents
+	0,   // 348: slipway.v1.Control.DeleteResource:output_type -> slipway.v1.Empty
+	1,   // 349: slipway.v1.Control.MoveResource:output_type -> slipway.v1.Document
+	2,   // 350: slipway.v1.Control.ListBackups:output_type -> slipway.v1.Documents
+	1,   // 351: slipway.v1.Control.CreateBackup:output_type -> slipway.v1.Document
+	1,   // 352: slipway.v1.Control.TryBackup:output_type -> slipway.v1.Document
+	0,   // 353: slipway.v1.Control.DeleteBackup:output_type -> slipway.v1.Empty
+	66,  // 354: slipway.v1.Control.ReadBackup:output_type -> slipway.v1.BuildChunk
+	1,   // 355: slipway.v1.Control.GetArchive:output_type -> slipway.v1.Document
+	1,   // 356: slipway.v1.Control.CreateBaseBackup:output_type -> slipway.v1.Document
+	1,   // 357: slipway.v1.Control.FindPoint:output_type -> slipway.v1.Document
+	1,   // 358: slipway.v1.Control.StartPointRestore:output_type -> slipway.v1.Document
+	1,   // 359: slipway.v1.Control.GetBackupStore:output_type -> slipway.v1.Document
+	1,   // 360: slipway.v1.Control.PutBackupStore:output_type -> slipway.v1.Document
+	0,   // 361: slipway.v1.Control.RemoveBackupStore:output_type -> slipway.v1.Empty
+	0,   // 362: slipway.v1.Control.SetRecoveryKey:output_type -> slipway.v1.Empty
+	1,   // 363: slipway.v1.Control.CheckBucket:output_type -> slipway.v1.Document
+	1,   // 364: slipway.v1.Control.GetAWS:output_type -> slipway.v1.Document
+	1,   // 365: slipway.v1.Control.PutAWS:output_type -> slipway.v1.Document
+	0,   // 366: slipway.v1.Control.RemoveAWS:output_type -> slipway.v1.Empty
+	2,   // 367: slipway.v1.Control.ListGitHosts:output_type -> slipway.v1.Documents
+	2,   // 368: slipway.v1.Control.ListRepositories:output_type -> slipway.v1.Documents
+	1,   // 369: slipway.v1.Control.PutGitHost:output_type -> slipway.v1.Document
+	0,   // 370: slipway.v1.Control.RemoveGitHost:output_type -> slipway.v1.Empty
+	2,   // 371: slipway.v1.Control.ListGit:output_type -> slipway.v1.Documents
+	1,   // 372: slipway.v1.Control.ConnectGit:output_type -> slipway.v1.Document
+	0,   // 373: slipway.v1.Control.DisconnectGit:output_type -> slipway.v1.Empty
+	1,   // 374: slipway.v1.Control.DeployGit:output_type -> slipway.v1.Document
+	0,   // 375: slipway.v1.Control.SetPreviews:output_type -> slipway.v1.Empty
+	0,   // 376: slipway.v1.Control.ApprovePreview:output_type -> slipway.v1.Empty
+	0,   // 377: slipway.v1.Control.PauseGit:output_type -> slipway.v1.Empty
+	1,   // 378: slipway.v1.Control.GetVisitorLogin:output_type -> slipway.v1.Document
+	18,  // 379: slipway.v1.Control.VisitPreview:output_type -> slipway.v1.VisitPreviewReply
+	2,   // 380: slipway.v1.Control.ListTimers:output_type -> slipway.v1.Documents
+	1,   // 381: slipway.v1.Control.SetTimer:output_type -> slipway.v1.Document
+	2,   // 382: slipway.v1.Control.RunTimer:output_type -> slipway.v1.Documents
+	1,   // 383: slipway.v1.Control.RunJob:output_type -> slipway.v1.Document
+	2,   // 384: slipway.v1.Control.ListJobs:output_type -> slipway.v1.Documents
+	1,   // 385: slipway.v1.Control.GetJob:output_type -> slipway.v1.Document
+	1,   // 386: slipway.v1.Control.CancelJob:output_type -> slipway.v1.Document
+	1,   // 387: slipway.v1.Control.RetryJob:output_type -> slipway.v1.Document
+	2,   // 388: slipway.v1.Control.ListQueues:output_type -> slipway.v1.Documents
+	0,   // 389: slipway.v1.Control.PutQueue:output_type -> slipway.v1.Empty
+	0,   // 390: slipway.v1.Control.RemoveQueue:output_type -> slipway.v1.Empty
+	2,   // 391: slipway.v1.Control.ListProcesses:output_type -> slipway.v1.Documents
+	1,   // 392: slipway.v1.Control.GetProcess:output_type -> slipway.v1.Document
+	0,   // 393: slipway.v1.Control.StopProcess:output_type -> slipway.v1.Empty
+	1,   // 394: slipway.v1.Control.Run:output_type -> slipway.v1.Document
+	148, // 395: slipway.v1.Control.Session:output_type -> slipway.v1.Frame
+	1,   // 396: slipway.v1.Control.GetWhy:output_type -> slipway.v1.Document
+	1,   // 397: slipway.v1.Control.Explain:output_type -> slipway.v1.Document
+	1,   // 398: slipway.v1.Control.WhyNot:output_type -> slipway.v1.Document
+	1,   // 399: slipway.v1.Control.WhatIf:output_type -> slipway.v1.Document
+	2,   // 400: slipway.v1.Control.ListRisks:output_type -> slipway.v1.Documents
+	2,   // 401: slipway.v1.Control.Capacity:output_type -> slipway.v1.Documents
+	2,   // 402: slipway.v1.Control.ListNodes:output_type -> slipway.v1.Documents
+	1,   // 403: slipway.v1.Control.GetNode:output_type -> slipway.v1.Document
+	1,   // 404: slipway.v1.Control.PlanDrain:output_type -> slipway.v1.Document
+	1,   // 405: slipway.v1.Control.UpdateNode:output_type -> slipway.v1.Document
+	1,   // 406: slipway.v1.Control.SpreadCopies:output_type -> slipway.v1.Document
+	0,   // 407: slipway.v1.Control.RemoveNode:output_type -> slipway.v1.Empty
+	2,   // 408: slipway.v1.Control.ListPools:output_type -> slipway.v1.Documents
+	1,   // 409: slipway.v1.Control.PutPool:output_type -> slipway.v1.Document
+	2,   // 410: slipway.v1.Control.ListServers:output_type -> slipway.v1.Documents
+	0,   // 411: slipway.v1.Control.RemoveServer:output_type -> slipway.v1.Empty
+	1,   // 412: slipway.v1.Control.PlanUpgrade:output_type -> slipway.v1.Document
+	1,   // 413: slipway.v1.Control.FinishUpgrade:output_type -> slipway.v1.Document
+	1,   // 414: slipway.v1.Control.GetEncryption:output_type -> slipway.v1.Document
+	1,   // 415: slipway.v1.Control.SetEncryption:output_type -> slipway.v1.Document
+	2,   // 416: slipway.v1.Control.ListAuthorities:output_type -> slipway.v1.Documents
+	2,   // 417: slipway.v1.Control.RotateAuthority:output_type -> slipway.v1.Documents
+	94,  // 418: slipway.v1.Control.Backup:output_type -> slipway.v1.BackupChunk
+	1,   // 419: slipway.v1.Control.GetKeptRelease:output_type -> slipway.v1.Document
+	57,  // 420: slipway.v1.Control.UploadReleaseFile:output_type -> slipway.v1.UploadSourceReply
+	0,   // 421: slipway.v1.Control.KeepRelease:output_type -> slipway.v1.Empty
+	94,  // 422: slipway.v1.Control.ReadReleaseFile:output_type -> slipway.v1.BackupChunk
+	2,   // 423: slipway.v1.Control.ListImages:output_type -> slipway.v1.Documents
+	2,   // 424: slipway.v1.Control.PushImage:output_type -> slipway.v1.Documents
+	2,   // 425: slipway.v1.Control.ListRegistries:output_type -> slipway.v1.Documents
+	1,   // 426: slipway.v1.Control.PutRegistry:output_type -> slipway.v1.Document
+	1,   // 427: slipway.v1.Control.ShareRegistry:output_type -> slipway.v1.Document
+	0,   // 428: slipway.v1.Control.RemoveRegistry:output_type -> slipway.v1.Empty
+	2,   // 429: slipway.v1.Control.ListCertificates:output_type -> slipway.v1.Documents
+	1,   // 430: slipway.v1.Control.PutCertificate:output_type -> slipway.v1.Document
+	0,   // 431: slipway.v1.Control.RemoveCertificate:output_type -> slipway.v1.Empty
+	0,   // 432: slipway.v1.Control.RenewCertificate:output_type -> slipway.v1.Empty
+	0,   // 433: slipway.v1.Control.UseCertificate:output_type -> slipway.v1.Empty
+	1,   // 434: slipway.v1.Control.GetCertificateAuthority:output_type -> slipway.v1.Document
+	1,   // 435: slipway.v1.Control.PutCertificateAuthority:output_type -> slipway.v1.Document
+	0,   // 436: slipway.v1.Control.RemoveCertificateAuthority:output_type -> slipway.v1.Empty
+	2,   // 437: slipway.v1.Control.ListDNSProviders:output_type -> slipway.v1.Documents
+	1,   // 438: slipway.v1.Control.PutDNSProvider:output_type -> slipway.v1.Document
+	0,   // 439: slipway.v1.Control.RemoveDNSProvider:output_type -> slipway.v1.Empty
+	1,   // 440: slipway.v1.Control.GetEdge:output_type -> slipway.v1.Document
+	0,   // 441: slipway.v1.Control.PutAddress:output_type -> slipway.v1.Empty
+	0,   // 442: slipway.v1.Control.RemoveAddress:output_type -> slipway.v1.Empty
+	2,   // 443: slipway.v1.Control.ListDrains:output_type -> slipway.v1.Documents
+	1,   // 444: slipway.v1.Control.PutDrain:output_type -> slipway.v1.Document
+	0,   // 445: slipway.v1.Control.RemoveDrain:output_type -> slipway.v1.Empty
+	2,   // 446: slipway.v1.Control.TestDrain:output_type -> slipway.v1.Documents
+	1,   // 447: slipway.v1.Control.ListChannels:output_type -> slipway.v1.Document
+	1,   // 448: slipway.v1.Control.PutChannel:output_type -> slipway.v1.Document
+	0,   // 449: slipway.v1.Control.RemoveChannel:output_type -> slipway.v1.Empty
+	0,   // 450: slipway.v1.Control.TestChannel:output_type -> slipway.v1.Empty
+	1,   // 451: slipway.v1.Control.Silence:output_type -> slipway.v1.Document
+	0,   // 452: slipway.v1.Control.PublishConsole:output_type -> slipway.v1.Empty
+	2,   // 453: slipway.v1.Control.ListTokens:output_type -> slipway.v1.Documents
+	123, // 454: slipway.v1.Control.CreateToken:output_type -> slipway.v1.CreateTokenReply
+	0,   // 455: slipway.v1.Control.DeleteToken:output_type -> slipway.v1.Empty
+	123, // 456: slipway.v1.Control.RotateJoinToken:output_type -> slipway.v1.CreateTokenReply
+	1,   // 457: slipway.v1.Control.GetLogins:output_type -> slipway.v1.Document
+	1,   // 458: slipway.v1.Control.PutLoginProvider:output_type -> slipway.v1.Document
+	0,   // 459: slipway.v1.Control.RemoveLoginProvider:output_type -> slipway.v1.Empty
+	1,   // 460: slipway.v1.Control.PutLoginRule:output_type -> slipway.v1.Document
+	0,   // 461: slipway.v1.Control.RemoveLoginRule:output_type -> slipway.v1.Empty
+	0,   // 462: slipway.v1.Control.RemovePerson:output_type -> slipway.v1.Empty
+	0,   // 463: slipway.v1.Control.AdmitPerson:output_type -> slipway.v1.Empty
+	1,   // 464: slipway.v1.Control.GetLoginProvider:output_type -> slipway.v1.Document
+	133, // 465: slipway.v1.Control.BeginLogin:output_type -> slipway.v1.BeginLoginReply
+	135, // 466: slipway.v1.Control.FinishLogin:output_type -> slipway.v1.LoginReply
+	1,   // 467: slipway.v1.Control.BeginDeviceLogin:output_type -> slipway.v1.Document
+	1,   // 468: slipway.v1.Control.GetDeviceLogin:output_type -> slipway.v1.Document
+	0,   // 469: slipway.v1.Control.DenyDeviceLogin:output_type -> slipway.v1.Empty
+	135, // 470: slipway.v1.Control.LogInJob:output_type -> slipway.v1.LoginReply
+	1,   // 471: slipway.v1.Control.GetCaller:output_type -> slipway.v1.Document
+	143, // 472: slipway.v1.Control.Invite:output_type -> slipway.v1.PassReply
+	143, // 473: slipway.v1.Control.OpenConsole:output_type -> slipway.v1.PassReply
+	143, // 474: slipway.v1.Control.SignIn:output_type -> slipway.v1.PassReply
+	0,   // 475: slipway.v1.Control.SignOut:output_type -> slipway.v1.Empty
+	248, // [248:476] is the sub-list for method output_type
+	20,  // [20:248] is the sub-list for method input_type
+	20,  // [20:20] is the sub-list for extension type_name
+	20,  // [20:20] is the sub-list for extension extendee
+	0,   // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_control_proto_init() }
@@ -11373,7 +11422,7 @@ func file_control_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_control_proto_rawDesc), len(file_control_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   165,
+			NumMessages:   167,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1,6 +1,9 @@
 package bubble
 
 import (
+	"bytes"
+	"cmp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -33,16 +36,24 @@ func (r *rack) stripeKeys(app api.AppName) string {
 	r.t.Helper()
 	info, err := r.App(r.ctx, app)
 	r.must(nil, err)
-	diff, err := r.DiffReleases(r.ctx, app, "v1", string(info.Release), true)
+	env, err := r.EnvWithFileValues(r.ctx, app, string(info.Release))
 	r.must(nil, err)
-	env, _, err := r.Env(r.ctx, app, "v1")
-	r.must(nil, err)
-	for _, change := range diff.Env {
-		env[change.Name] = change.To
-	}
 	m, err := manifests.Load(r.liveManifest(app), manifests.Options{Env: env})
 	r.must(nil, err)
 	return m.Services[0].Env["STRIPE_KEY"] + " " + m.Services[1].Env["STRIPE_KEY"]
+}
+
+// importWithValues deploys the live build of another app as an import, whose images can be cloned and promoted.
+func (r *rack) importWithValues(app, from api.AppName) {
+	r.t.Helper()
+	env, err := r.EnvWithFileValues(r.ctx, from, "")
+	r.must(nil, err)
+	r.must(r.CreateApp(r.ctx, app))
+	described := pb.Marshal(struct {
+		Manifest string            `json:"manifest"`
+		Values   map[string]string `json:"values"`
+	}{r.liveManifest(from), env})
+	succeeded(r, r.promote(app, string(r.importDescribed(app, described, "web", "worker").Release)))
 }
 
 func TestTheValuesOfAComposeFileStayWithItsBuild(t *testing.T) {
@@ -65,12 +76,19 @@ func TestTheValuesOfAComposeFileStayWithItsBuild(t *testing.T) {
 		r.must(r.Promote(r.ctx, "shop", ""))
 		runs("shop", "one")
 
+		env, _, err := r.Env(r.ctx, "shop", "")
+		release, failed := r.Release(r.ctx, "shop", "")
+		if r.must(nil, cmp.Or(err, failed)); len(env) != 1 || len(release.EnvNames) != 1 {
+			t.Errorf("the app's variables are %v, with the names %v", env, release.EnvNames)
+		}
+		const name = "COMPOSE_VALUE_WEB_STRIPE_KEY"
+		for _, change := range []client.EnvChange{{Set: map[string]string{name: "x"}}, {Unset: []string{name}}} {
+			_, err := r.SetEnv(r.ctx, "shop", change)
+			r.mentions("the refusal", err, "change it in the Compose file")
+		}
+
 		// Clones and promotions copy images, which only an imported build has here.
-		env, _, err := r.Env(r.ctx, "shop", "v2")
-		r.must(nil, err)
-		r.must(r.CreateApp(r.ctx, "origin"))
-		r.must(r.SetEnv(r.ctx, "origin", client.EnvChange{Set: env}))
-		r.deployImages("origin", r.liveManifest("shop"), "web", "worker")
+		r.importWithValues("origin", "shop")
 		r.types("slipway apps clone origin --name staging")
 		runs("staging", "one")
 
@@ -82,6 +100,84 @@ func TestTheValuesOfAComposeFileStayWithItsBuild(t *testing.T) {
 			return err == nil && info.Release != ""
 		})
 		runs("live", "one")
+
+		var archive bytes.Buffer
+		r.must(nil, r.ExportBuild(r.ctx, "origin", "", &archive))
+		r.must(r.CreateApp(r.ctx, "other"))
+		b, err := r.ImportBuild(r.ctx, "other", &archive)
+		r.must(nil, err)
+		env, err = r.EnvWithFileValues(r.ctx, "other", string(b.Release))
+		if err != nil || env[name] != "s3cret-one" {
+			t.Errorf("the imported build has %v: %v", env, err)
+		}
+	})
+}
+
+func TestAFailedBuildOfAComposeFileChangesNothing(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		deploy := func(image, version string) error {
+			_, err := r.tries("slipway deploy --update-env -a shop " + sourceFiles{
+				".env": "PASSWORD=" + version + "\n",
+				"compose.yaml": "services:\n  web:\n    image: " + image + "\n    ports: ['3000']\n" +
+					"    environment: {PASSWORD: '${PASSWORD}', KEY: " + version + "}\n",
+			}.dir(r))
+			return err
+		}
+		has := func(version string, releases int) {
+			t.Helper()
+			all, err := r.Releases(r.ctx, "shop")
+			got := strings.Fields(r.variable("shop", "PASSWORD") + " " + r.variable("shop", "KEY"))
+			if err != nil || len(all) != releases || !slices.Equal(got, []string{version, version}) {
+				t.Errorf("shop has %q and %d releases, want %s and %d: %v", got, len(all), version, releases, err)
+			}
+		}
+		r.must(nil, deploy("app", "one"))
+		has("one", 1)
+		if deploy(brokenImage, "two") == nil {
+			t.Fatal("the build has not failed")
+		}
+		succeeded(r, r.set("shop", map[string]string{"Q": "1"}))
+		has("one", 2)
+		r.must(nil, deploy("app", "two"))
+		has("two", 3)
+	})
+}
+
+func TestNetworksWaitForTheEndOfAnUpgrade(t *testing.T) {
+	withStoredMachine(t, "0.6.0", func(s *storedRack) {
+		dir := sourceFiles{".env": "A=1\n", "compose.yaml": `services:
+  web: {image: app, ports: ["3000"], networks: [front], environment: {A: "${A}", KEY: s3cret}}
+  worker: {image: app, networks: [back]}
+networks: {front: {}, back: {}}
+`}.dir(s.rack)
+		s.refusesLine("slipway deploy -a split "+dir, "networks in compose.yaml need the rack's upgrade to be finished")
+		if all, err := s.Releases(s.ctx, "split"); err != nil || len(all) > 0 {
+			t.Errorf("the refused build has left %+v: %v", all, err)
+		}
+	})
+}
+
+func TestACloneKeepsItsPlaceholdersForWrittenMailSettings(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		files := sourceFiles{"compose.yaml": `services:
+  web: {image: app, ports: ["3000"], environment: {SMTP_HOST: smtp.example.org, SMTP_PASSWORD: s3cret}}
+  worker: {image: app}
+`}
+		sends := func(app api.AppName, want string) {
+			t.Helper()
+			r.types("slipway apps wait " + string(app))
+			got := strings.Fields(r.variable(app, "SMTP_HOST") + " " + r.variable(app, "SMTP_PASSWORD"))
+			if strings.Join(got, " ") != want {
+				t.Errorf("%s sends mail with %q, want %q", app, got, want)
+			}
+		}
+		r.deploySource("shop", files)
+		r.importWithValues("origin", "shop")
+		r.types("slipway apps clone origin --name staging")
+		sends("staging", "mail.invalid withheld")
+		r.deploySource("staging", files)
+		sends("staging", "mail.invalid withheld")
+		sends("origin", "smtp.example.org s3cret")
 	})
 }
 

@@ -95,6 +95,12 @@ func (r *rack) deployImages(app api.AppName, text string, services ...string) {
 func (r *rack) importImages(app api.AppName, text string, services ...string) api.BuildInfo {
 	r.t.Helper()
 	described, _ := json.Marshal(map[string]string{"manifest": text})
+	return r.importDescribed(app, described, services...)
+}
+
+// importDescribed is importImages with a whole build.json.
+func (r *rack) importDescribed(app api.AppName, described []byte, services ...string) api.BuildInfo {
+	r.t.Helper()
 	files := []string{"build.json", string(described)}
 	for _, service := range services {
 		files = append(files, service+".B1.tar", r.imageOf(service))

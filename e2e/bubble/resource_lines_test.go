@@ -31,18 +31,17 @@ func (r *rack) deployFile(app api.AppName, name, text string) {
 	if _, err := r.App(r.ctx, app); err != nil {
 		r.must(r.CreateApp(r.ctx, app))
 	}
+	b := client.Build{Manifest: text, ManifestFile: name, Options: api.BuildOptions{Promote: true}}
 	if compose.Is(name, text) {
 		dir := r.t.TempDir()
 		r.must(nil, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 		converted, err := compose.Read(r.ctx, compose.Options{Dir: dir, File: name})
 		r.must(nil, err)
-		if text = converted.Manifest; len(converted.Set) > 0 {
-			r.must(r.SetEnv(r.ctx, app, client.EnvChange{Set: converted.Set, Parent: client.NewestRelease}))
-		}
+		b.Manifest, b.Variables = converted.Manifest, converted.Set
 	}
-	b, err := r.CreateBuild(r.ctx, app, client.Build{Manifest: text, ManifestFile: name, Options: api.BuildOptions{Promote: true}})
+	created, err := r.CreateBuild(r.ctx, app, b)
 	r.must(nil, err)
-	r.awaitDeployed(app, b)
+	r.awaitDeployed(app, created)
 }
 
 func (r *rack) awaitDeployed(app api.AppName, b api.BuildInfo) {

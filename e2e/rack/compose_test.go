@@ -40,7 +40,7 @@ secrets:
 			t.Fatal(err)
 		}
 	}
-	contains(t, "the deployment", r.Must("deploy", dir, "-a", app), "to read 4 notes", "prepare v2 has run to its end", app+"--file-server.")
+	contains(t, "the deployment", r.Must("deploy", dir, "-a", app), "to read 4 notes", "prepare v1 has run to its end", app+"--file-server.")
 	for _, name := range []string{".env", "key.txt"} {
 		if err := os.Remove(filepath.Join(dir, name)); err != nil {
 			t.Fatal(err)

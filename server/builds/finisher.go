@@ -176,7 +176,7 @@ func (f *Finisher) buildRelease(
 	}
 	env := secrets.Env
 	if base.ID != "" {
-		if env, err = f.Releases.Env(base); err != nil {
+		if env, err = f.Releases.EnvAfterBuild(base, secrets); err != nil {
 			return nil, err
 		}
 	}

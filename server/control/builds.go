@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	"google.golang.org/grpc"
 
@@ -19,7 +21,7 @@ func (s *Server) HasSource(ctx context.Context, r *pb.HasSourceRequest) (*pb.Has
 	if err != nil {
 		return nil, err
 	}
-	reply := &pb.HasSourceReply{Present: s.cfg.Objects.Has(r.GetDigest())}
+	reply := &pb.HasSourceReply{Present: s.cfg.Objects.Has(r.GetDigest()), TakesVariables: true}
 	if r.GetPieces() {
 		reply.Base, reply.Pieces = s.describeBase(ctx, v, a.Name)
 	}
@@ -100,7 +102,11 @@ func (s *Server) createBuild(
 	ctx context.Context, r *pb.CreateBuildRequest, id api.BuildID, authors []string,
 ) (*api.BuildInfo, error) {
 	req := s.request(ctx, r.GetRequestId())
-	v, build, err := s.checkBuild(ctx, r, cmp.Or(id, req.ids.Build()), nil)
+	id = cmp.Or(id, req.ids.Build())
+	if err := s.admitVariables(ctx, r, id); err != nil {
+		return nil, err
+	}
+	v, build, err := s.checkBuild(ctx, r, id, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -143,6 +149,9 @@ func (s *Server) checkBuild(
 	}
 	build, err := s.draftBuild(ctx, v, a, r, id, more)
 	if err == nil {
+		err = checkNetworksKnown(v, build)
+	}
+	if err == nil {
 		err = s.content.CheckSource(build.Services, r.GetSource())
 	}
 	if err == nil {
@@ -174,7 +183,20 @@ func (s *Server) draftBuild(
 	if err != nil {
 		return nil, err
 	}
-	return s.releases.NewBuild(v, a, id, r, releases.Draft{Files: files, More: more})
+	set := map[string]string{}
+	maps.Copy(set, more)
+	maps.Copy(set, r.GetVariables())
+	return s.releases.NewBuild(v, a, id, r, releases.Draft{Files: files, More: set})
+}
+
+// checkNetworksKnown refuses a build with networks until all machines of the rack can enforce them.
+func checkNetworksKnown(v *state.View, b *api.Build) error {
+	hasNetworks := slices.ContainsFunc(b.Services, func(s api.ServiceSpec) bool { return len(s.Networks) > 0 })
+	if !hasNetworks || v.Format() >= state.FormatV07 {
+		return nil
+	}
+	return api.Errorf(api.CodeConflict, "nothing was built, because the networks in %s need the rack's upgrade to be "+
+		"finished; an admin can run: slipway rack upgrade --finish", cmp.Or(b.ManifestFile, "the manifest"))
 }
 
 // checkPromotable returns an error if a build could not be deployed.

@@ -45,8 +45,6 @@ func (s *Server) buildUpload(ctx context.Context, r *pb.CreateBuildRequest, u up
 	if b, ok := v.Build(id); ok && b.App == app { // the call is a retry
 		return new(buildInfo(v, b)), nil
 	}
-	set := map[string]string{}
-	maps.Copy(set, u.set)
 	err = s.withUnpacked(ctx, r.GetSource(), u, func(dir *uploads.Dir) error {
 		src, err := s.readUpload(ctx, app, dir, r.GetManifestFile(), u)
 		if err == nil && u.accept != nil {
@@ -55,14 +53,14 @@ func (s *Server) buildUpload(ctx context.Context, r *pb.CreateBuildRequest, u up
 		if err != nil {
 			return err
 		}
-		maps.Copy(set, src.Set)
+		r.Variables = src.Set
 		r.Manifest, r.ManifestFile, r.Held = src.Manifest, src.File, pb.Marshal(src.Held)
 		r.Notes = slices.Concat(src.Notes, dir.Notes)
 		r.Source, err = s.storeSource(ctx, src)
 		return err
 	})
-	if err == nil && len(set) > 0 {
-		err = s.setBuildVariables(ctx, r, id, set)
+	if err == nil && len(u.set) > 0 {
+		err = s.setBuildVariables(ctx, r, id, u.set)
 	}
 	if err != nil {
 		return nil, err
@@ -149,7 +147,8 @@ func (s *Server) setBuildVariables(
 	ctx context.Context, r *pb.CreateBuildRequest, id api.BuildID, set map[string]string,
 ) error {
 	app := api.AppName(r.GetApp())
-	if err := s.checkStoreUses(ctx, app, set); err != nil { // checkBuild resolves the references
+	// checkBuild resolves the references.
+	if err := cmp.Or(s.checkStoreUses(ctx, app, set), s.checkStoreUses(ctx, app, r.GetVariables())); err != nil {
 		return err
 	}
 	if _, _, err := s.checkBuild(ctx, r, id, set); err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/manifest"
 	"slipway/raftstore/state"
 	"slipway/server/releases"
 )
@@ -31,7 +32,10 @@ func (s *Server) GetEnv(ctx context.Context, r *pb.ObjectRequest) (*pb.EnvReply,
 	if err != nil {
 		return nil, err
 	}
-	return &pb.EnvReply{Env: env, Release: string(release.ID)}, nil
+	return &pb.EnvReply{
+		Env: manifest.WithoutFileValues(env), FileValues: manifest.FileValues(release.Manifest, env),
+		Release: string(release.ID),
+	}, nil
 }
 
 // SetEnv creates a release with a changed environment, or with another build. For what it is based on, see envPlan.
@@ -40,6 +44,9 @@ func (s *Server) GetEnv(ctx context.Context, r *pb.ObjectRequest) (*pb.EnvReply,
 func (s *Server) SetEnv(ctx context.Context, r *pb.SetEnvRequest) (*api.ReleaseInfo, error) {
 	req := s.request(ctx, r.GetRequestId())
 	id := req.ids.Release()
+	if err := releases.CheckOwnVariables(r); err != nil {
+		return nil, err
+	}
 	if err := s.readReferences(ctx, r, req); err != nil {
 		return nil, err
 	}
@@ -120,7 +127,7 @@ func (s *Server) compileEnv(v *state.View, a *api.App, next envPlan) (*api.Relea
 // envDescription names what changed: "env add:FOO change:BAR remove:BAZ".
 func envDescription(old, env map[string]string) string {
 	var parts []string
-	for _, d := range releases.DiffValues(old, env, false) {
+	for _, d := range releases.DiffValues(manifest.WithoutFileValues(old), manifest.WithoutFileValues(env), false) {
 		parts = append(parts, d.Change+":"+d.Name)
 	}
 	return strings.TrimSpace("env " + strings.Join(parts, " "))

@@ -374,9 +374,7 @@ func (s *Server) BuildCommit(ctx context.Context, run *api.GitRun, c builds.Comm
 	if err := s.renewPreview(ctx, run); err != nil {
 		return err
 	}
-	if err := s.setCommitVariables(ctx, run, r, c.Set); err != nil {
-		return err
-	}
+	r.Variables = commitVariables(s.cfg.Store.View(), run, c.Set)
 	_, err = s.createBuild(ctx, r, run.Build, slices.Concat(c.Authors, behind))
 	if _, exists := s.cfg.Store.View().Build(run.Build); exists {
 		return nil
@@ -384,22 +382,18 @@ func (s *Server) BuildCommit(ctx context.Context, run *api.GitRun, c builds.Comm
 	return err
 }
 
-// setCommitVariables gives an app the variables of a Compose file, unless the build would be refused: they would go
-// out with the next deployment of other code. The variables of previews win.
-func (s *Server) setCommitVariables(
-	ctx context.Context, run *api.GitRun, r *pb.CreateBuildRequest, set map[string]string,
-) error {
-	v := s.cfg.Store.View()
+// commitVariables returns the variables of a Compose file that a run's build brings. The variables of previews win.
+func commitVariables(v *state.View, run *api.GitRun, set map[string]string) map[string]string {
 	if a, ok := v.Preview(run.App, run.Pull); ok {
 		if g, ok := v.GitConnection(run.App); ok && g.Previews != nil {
 			set = maps.Clone(set)
 			maps.DeleteFunc(set, func(name, _ string) bool { return slices.Contains(variablesFor(a, g.Previews), name) })
 		}
 	}
-	if _, exists := v.Build(run.Build); exists || len(set) == 0 {
+	if _, exists := v.Build(run.Build); exists {
 		return nil
 	}
-	return s.setBuildVariables(ctx, r, run.Build, set)
+	return set
 }
 
 func (s *Server) setVariables(ctx context.Context, app api.AppName, set map[string]string) error {

@@ -11,7 +11,6 @@ import (
 	"slipway/api"
 	"slipway/api/managed"
 	"slipway/api/pb"
-	"slipway/manifest"
 	"slipway/raftstore/state"
 	"slipway/server/releases"
 )
@@ -186,13 +185,10 @@ func (s *Server) ImportIntoPreview(ctx context.Context, run *api.GitRun) error {
 		return err
 	}
 	values, err := s.releases.Values(release)
-	if err == nil { // those of a Compose file are part of the build
-		err = s.setVariables(ctx, run.Target, manifest.FileValues(release.Manifest, values))
-	}
 	if err != nil {
 		return err
 	}
-	_, err = s.copyBuild(ctx, build, run.Target, "import/"+string(run.Build))
+	_, err = s.copyBuild(ctx, build, run.Target, values, "import/"+string(run.Build))
 	return err
 }
 

@@ -2,9 +2,11 @@ package control
 
 import (
 	"context"
+	"slices"
 
 	"slipway/api"
 	"slipway/api/pb"
+	"slipway/manifest"
 	"slipway/raftstore/state"
 	"slipway/server/releases"
 )
@@ -180,7 +182,8 @@ func (s *Server) deploy(
 func releaseInfo(v *state.View, a *api.App, r *api.Release) api.ReleaseInfo {
 	info := api.ReleaseInfo{
 		ID: r.ID, Number: r.Number, Build: r.Build, Created: r.Created, Author: r.Author,
-		Description: r.Description, Manifest: r.Manifest, EnvNames: r.EnvNames, Stopped: r.Stopped,
+		Description: r.Description, Manifest: r.Manifest, Stopped: r.Stopped,
+		EnvNames: slices.DeleteFunc(slices.Clone(r.EnvNames), manifest.IsFileValue),
 	}
 	d, ok := v.Deployment(a.Deployment)
 	switch {

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"slipway/api"
-	"slipway/manifest"
 	"slipway/raftstore/state"
 )
 
@@ -141,7 +140,6 @@ func (mk *Maker) BuilderEnv(r *api.Release) (map[string]string, error) {
 			env[name] = *value
 		}
 	}
-	maps.Copy(env, manifest.FileValues(r.Manifest, secrets.Env))
 	return env, nil
 }
 

@@ -14,7 +14,6 @@ import (
 func CloneEnv(clone *api.App, text string, origin *api.ReleaseSecrets, chosen map[string]string) map[string]string {
 	env := map[string]string{}
 	maps.Copy(env, origin.Written())
-	maps.Copy(env, manifest.FileValues(text, origin.Env))
 	if clone.Mail != api.MailAllowed {
 		values := withSharedValues(env, origin)
 		maps.Copy(env, copies.Mail{}.Redirect(text, values))
@@ -45,7 +44,13 @@ func withSharedValues(env map[string]string, from *api.ReleaseSecrets) map[strin
 
 // withheldNotes names the mail settings that a clone did not get.
 func withheldNotes(clone *api.App, secrets *api.ReleaseSecrets) []string {
-	names := copies.Withheld(secrets.Written())
+	env := manifest.WithoutFileValues(secrets.Written())
+	for name, value := range secrets.Env {
+		if manifest.IsFileValue(name) { // its placeholder is an overlay
+			env[name] = value
+		}
+	}
+	names := copies.Withheld(env)
 	if len(names) == 0 || clone.Origin == "" {
 		return nil
 	}

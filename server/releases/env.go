@@ -23,8 +23,10 @@ var envName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]*$`)
 // ChangedEnv applies a request to an environment.
 func ChangedEnv(old map[string]string, r *pb.SetEnvRequest) (map[string]string, error) {
 	env := map[string]string{}
-	if !r.GetReplace() {
-		maps.Copy(env, old)
+	for name, value := range old {
+		if !r.GetReplace() || manifest.IsFileValue(name) {
+			env[name] = value
+		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.GetSet())) {
 		value := r.GetSet()[name]
@@ -43,8 +45,8 @@ func ChangedEnv(old map[string]string, r *pb.SetEnvRequest) (map[string]string, 
 	}
 	for _, name := range r.GetUnset() {
 		if _, ok := old[name]; !ok {
-			return nil, api.NotFoundSee("environment variable", name, slices.Sorted(maps.Keys(old)),
-				"slipway env -a "+r.GetApp())
+			return nil, api.NotFoundSee("environment variable", name,
+				slices.Sorted(maps.Keys(manifest.WithoutFileValues(old))), "slipway env -a "+r.GetApp())
 		}
 		delete(env, name)
 	}

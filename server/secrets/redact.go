@@ -63,7 +63,7 @@ func (s *Box) Redactor(v *state.View, app api.AppName) (*strings.Replacer, error
 
 func (r *redactions) addManifest(text string, env map[string]string) {
 	found := manifest.Substituted(text, env)
-	r.public[text] = true
+	r.public[manifest.HideEachValue(text, r.addVariable)] = true
 	for _, setting := range found.Public {
 		r.public[setting] = true
 	}

@@ -71,7 +71,7 @@ func (t *Tests) load(ctx context.Context) (l loaded, err error) {
 	if l.release, err = t.Rack.Release(ctx, t.App, t.Release); err != nil {
 		return l, err
 	}
-	env, _, err := t.Rack.Env(ctx, t.App, t.Release)
+	env, err := t.Rack.EnvWithFileValues(ctx, t.App, t.Release)
 	if err != nil {
 		return l, err
 	}

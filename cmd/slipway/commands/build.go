@@ -134,35 +134,36 @@ func (s CLI) Build(
 			return b, err
 		}
 	}
-	digest, err := source.Send(ctx, s.Shell, rack, app, dir, m, f.args)
+	build := client.Build{
+		Manifest: m.Text, ManifestFile: filepath.ToSlash(m.Name), GitSHA: f.commit, Options: options, Project: f.project,
+		Held: m.Held, Notes: m.BuildNotes(),
+	}
+	build.Source, err = source.Send(ctx, s.Shell, rack, app, dir, m, f.args)
 	if err == nil {
-		err = m.SetVariables(ctx, s.Shell, rack, app)
+		err = m.AddVariables(ctx, s.Shell, rack, app, &build)
 	}
 	if err != nil {
 		return b, err
 	}
-	sha, description, project := f.commit, "", f.project
-	if sha == "" {
-		sha, description = source.Describe(ctx, s.Shell, dir)
-		project = source.ProjectIn(ctx, s.Shell, dir)
+	if f.commit == "" {
+		build.GitSHA, build.Description = source.Describe(ctx, s.Shell, dir)
+		build.Project = source.ProjectIn(ctx, s.Shell, dir)
 	}
-	if f.description != "" {
-		description = f.description
-	}
+	build.Description = cmp.Or(f.description, build.Description)
 	err = s.detail("Starting build", func() (string, error) {
 		err := s.withConsent(ctx, func(ctx context.Context) (err error) {
-			b, err = rack.CreateBuild(ctx, app, client.Build{
-				Source: digest, Manifest: m.Text, ManifestFile: filepath.ToSlash(m.Name), Description: description,
-				GitSHA: sha, Options: options, Project: project, Held: m.Held, Notes: m.BuildNotes(),
-			})
+			b, err = rack.CreateBuild(ctx, app, build)
 			return err
 		})
 		return "", m.Explain(err)
 	})
+	if err == nil {
+		b, err = s.followBuild(ctx, rack, app, b)
+	}
 	if err != nil {
 		return b, err
 	}
-	return s.followBuild(ctx, rack, app, b)
+	return b, m.RememberVariables(ctx, rack, app)
 }
 
 // readBuildSource reads and checks the manifest of a build, and prints its notes.

@@ -47,7 +47,7 @@ func (s *session) readFiles(ctx context.Context) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	env, _, err := s.rack.Env(ctx, s.app, "")
+	env, err := s.rack.EnvWithFileValues(ctx, s.app, "")
 	if err != nil && api.CodeOf(err) != api.CodeNotFound {
 		return nil, err
 	}
