@@ -44,9 +44,6 @@ func (s *Server) GetEnv(ctx context.Context, r *pb.ObjectRequest) (*pb.EnvReply,
 func (s *Server) SetEnv(ctx context.Context, r *pb.SetEnvRequest) (*api.ReleaseInfo, error) {
 	req := s.request(ctx, r.GetRequestId())
 	id := req.ids.Release()
-	if err := releases.CheckOwnVariables(r); err != nil {
-		return nil, err
-	}
 	if err := s.readReferences(ctx, r, req); err != nil {
 		return nil, err
 	}
@@ -75,6 +72,9 @@ func (s *Server) setEnv(
 		base, err = releases.Before(v, made), nil
 	}
 	if err != nil {
+		return info, false, err
+	}
+	if err := releases.CheckOwnVariables(r); err != nil && base.Build != "" { // a template sets them for its first build
 		return info, false, err
 	}
 	if err := s.checkClosedLinks(ctx, v, a.Name, r.GetSet()); err != nil {

@@ -17,6 +17,9 @@ import (
 
 // withFileValues returns an environment with the values of a draft's build, and none that its manifest does not use.
 func (mk *Maker) withFileValues(r Draft, env map[string]string) (map[string]string, error) {
+	if r.Build == "" { // they wait for the first build
+		return env, nil
+	}
 	built := r.BuildEnv
 	if b, stored := mk.cfg.Store.View().Build(r.Build); stored {
 		secrets, err := mk.cfg.Secrets.Build(b)
