@@ -6,7 +6,6 @@ import (
 
 	"slipway/api"
 	"slipway/server/steps"
-	"slipway/source/edit"
 )
 
 // receipt collects the proof of a deployment from the records of its processes.
@@ -133,10 +132,6 @@ func (p *pass) portWarning(d *api.Deployment, spec *api.ServiceSpec, seen *api.S
 	if seen.Web == 0 || d.Previous != "" || !steps.Portless(r) {
 		return ""
 	}
-	advice := "give it that port"
-	if b, ok := p.v.Build(r.Build); ok && edit.FromCompose(b.ManifestFile, r.Manifest) {
-		advice = "slipway apps validate says how to publish it" // the file may have the port, and keep it private
-	}
-	return fmt.Sprintf("%s speaks HTTP on port %d, and the app has no URL. If it should have one, %s",
-		spec.Name, seen.Web, advice)
+	return fmt.Sprintf("%s speaks HTTP on port %d, and the app has no URL. If it should have one, give it that port",
+		spec.Name, seen.Web)
 }

@@ -2,7 +2,6 @@ package rollout
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -38,21 +37,5 @@ func TestReceiptsAreLimited(t *testing.T) {
 				t.Errorf("started and more, stopped and more: %v, want %v", got, want)
 			}
 		})
-	}
-}
-
-func TestAdviceForAnAppWithoutAURLFitsItsSource(t *testing.T) {
-	for file, want := range map[string]string{"slipway.yml": "give it that port", "compose.yaml": "how to publish it"} {
-		s, web := statetest.NewWith(t, statetest.Options{}), api.ServiceSpec{Name: "web"}
-		r := &api.Release{
-			ID: "R1", App: "shop", Build: "B1", Manifest: "services: {}\nx-compose: {}", Services: []api.ServiceSpec{web},
-		}
-		s.Must(state.CreateApp{App: api.App{Name: "shop"}},
-			state.CreateBuild{Build: api.Build{ID: "B1", App: "shop", ManifestFile: file}},
-			state.EndBuild{Build: "B1", Images: map[api.ServiceName]api.Image{"web": {Digest: "sha256:1"}}, Release: r})
-		p := &pass{v: s.View()}
-		if got := p.portWarning(&api.Deployment{Release: "R1"}, &web, &api.Seen{Web: 8000}); !strings.HasSuffix(got, want) {
-			t.Errorf("%s: %q", file, got)
-		}
 	}
 }
