@@ -98,10 +98,8 @@ func program(ctx context.Context, p *fake.Process) int {
 	if strings.Contains(script, "PGPASSWORD") || script == engines.Of("postgres").Tools().Adopt {
 		return postgres(ctx, p, env, script)
 	}
-	for _, m := range p.Mounts { // a generation that stays empty counts as missing
-		if slices.Contains(p.Args, "listen_addresses=127.0.0.1") && strings.HasPrefix(m.Target, "/var/lib/postgresql") {
-			_ = os.WriteFile(m.Source+"/PG_VERSION", nil, 0o600)
-		}
+	if slices.Contains(p.Args, "listen_addresses=127.0.0.1") {
+		markFilled(p)
 	}
 	b := behaviourOf(env)
 	fmt.Fprintln(p.Stdout, "version", env["VERSION"])
@@ -120,6 +118,16 @@ func program(ctx context.Context, p *fake.Process) int {
 			if sig == syscall.SIGTERM && b.mode != "deaf" {
 				return 0
 			}
+		}
+	}
+}
+
+// markFilled writes a file into the data directory of a Postgres, because a generation that stays empty counts as
+// missing.
+func markFilled(p *fake.Process) {
+	for _, m := range p.Mounts {
+		if strings.HasPrefix(m.Target, "/var/lib/postgresql") {
+			_ = os.WriteFile(m.Source+"/PG_VERSION", nil, 0o600)
 		}
 	}
 }

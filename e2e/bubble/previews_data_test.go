@@ -1,6 +1,7 @@
 package bubble
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,11 +32,15 @@ func (r *rack) awaitRoutes(app api.AppName, what string, ok func(api.Route) bool
 // deployForPreview deploys shop from images that the rack can copy into a preview, where they run the mask command.
 func (r *rack) deployForPreview(preview string) {
 	r.t.Helper()
+	keepsData := func(ctx context.Context, p *fake.Process) int {
+		markFilled(p)
+		return program(ctx, p)
+	}
 	services := []string{"web", "uploads", "resource-usual"}
 	for _, image := range r.importImages("shop", version(1), services...).Images {
 		image.Repository = preview
 		r.machines["n1"].engine.AddImage(image.Ref(),
-			fake.Image{Program: program, Info: runtime.ImageInfo{Entrypoint: []string{"/app"}}})
+			fake.Image{Program: keepsData, Info: runtime.ImageInfo{Entrypoint: []string{"/app"}}})
 	}
 	r.deployImages("shop", version(1), services...)
 }
