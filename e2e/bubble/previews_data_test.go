@@ -13,6 +13,7 @@ import (
 	"slipway/api"
 	"slipway/runtime"
 	"slipway/runtime/fake"
+	"slipway/server"
 )
 
 // withOwnLogin is a version with settings by which a pull request might open its preview.
@@ -46,7 +47,14 @@ func (r *rack) deployForPreview(preview string) {
 }
 
 func TestAPreviewWithDataIsNeverPublic(t *testing.T) {
-	inBubble(t, []string{"n1"}, func(r *rack) {
+	withIPAddress := func(r *rack) { // routers need one to reach the console
+		r.configure = func(cfg *server.Config) { cfg.HTTPAddr = "192.0.2.1:7421" }
+	}
+	inBubbleWith(t, withIPAddress, func(r *rack) {
+		m := newMachine(r, "n1")
+		m.startAgent()
+		defer m.shutDown()
+		r.awaitNodes(1)
 		f := r.newForge()
 		defer f.stop()
 		r.must(r.CreateApp(r.ctx, "shop"))

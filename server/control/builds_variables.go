@@ -37,7 +37,8 @@ func (s *Server) admitVariables(ctx context.Context, r *pb.CreateBuildRequest, i
 			delete(later, name)
 		}
 	}
-	if r.Variables = later; len(now) == 0 {
+	r.Variables = later
+	if len(now) == 0 {
 		return nil
 	}
 	return s.setBuildVariables(ctx, r, id, now)
