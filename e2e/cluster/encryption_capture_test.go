@@ -36,11 +36,13 @@ services:
     termination: {grace: 1}
 `
 
+const standbyStream = "the stream of a standby"
+
 // markedSize is about how many marked bytes each kind of traffic carries.
 const markedSize = 48 << 10
 
 // TestNothingIsReadableBetweenMachines captures the links of a rack with default settings, from before its second node
-// joins. No marker is in the capture, which has only WireGuard and TLS. Without encryption, the markers are found.
+// joins. No marker is in the capture, which has only WireGuard and TLS. Without encryption, plain protocols show it.
 func TestNothingIsReadableBetweenMachines(t *testing.T) {
 	need.Rack(t)
 	r := &rack{rig.Start(t, rig.Config{Servers: 1, Nodes: 1, Spares: 1})}
@@ -88,6 +90,7 @@ func TestNothingIsReadableBetweenMachines(t *testing.T) {
 	}
 
 	r.Must("rack", "encrypt", "off")
+	delete(traffic, standbyStream) // Postgres replicates over TLS
 	for what, move := range traffic {
 		if marker := rand.Text(); !nodes.during(marker, func() { move(marker) }).readable {
 			t.Errorf("without encryption, the capture does not find %s", what)
@@ -152,7 +155,7 @@ func (r *rack) markedTraffic(one, two *rig.Part) map[string]func(marker string) 
 				}
 			}
 		},
-		"the stream of a standby": func(marker string) {
+		standbyStream: func(marker string) {
 			r.askPrimary(fmt.Sprintf("INSERT INTO notes SELECT '%s' FROM generate_series(0, %d)", marker, markedSize/len(marker)))
 			r.awaitStandby()
 		},
