@@ -128,6 +128,21 @@ func (s *searcher) answersTo(conn *grpc.ClientConn, call *calls.Call, request pr
 	}
 }
 
+// findsNoHiddenText searches the logs of shop for a secret, and for something else in the same line.
+func (s *searcher) findsNoHiddenText() {
+	c := newCaller(s.rack, 0)
+	defer c.conn.Close()
+	for filter, want := range map[string]bool{planted: false, "postgres://": true} {
+		for _, last := range []int{0, 1} {
+			query := pb.Marshal(api.LogQuery{Previous: true, Filter: filter, Last: last, Near: 1})
+			open := &pb.Frame{Kind: &pb.Frame_Open{Open: &pb.Open{Kind: "logs", App: "shop", Query: query}}}
+			if got := s.answersTo(c.conn, calls.Session.Call, open); strings.Contains(got, `"text"`) != want {
+				s.t.Errorf("%s searches the logs for %s, and gets %q", s.who, filter, got)
+			}
+		}
+	}
+}
+
 var consoleLink = regexp.MustCompile(`href="(/console/[^"#]*)`)
 
 // searchConsole follows the links of the console, and returns how many pages it has read. It also opens the pages of

@@ -91,7 +91,8 @@ func TestSecretsAreShownOnlyToThoseWhoMayReadThem(t *testing.T) {
 		defer f.stop()
 		secrets := slices.Concat(r.plantInShop(), r.plantInRack(), []string{planted, "TOPSECRET", "$2a$"})
 		r.plantInSources(f)
-		wait(3 * time.Minute) // for timers and troubles
+		f.with(func() { secrets = append(secrets, f.secret) }) // of the webhook
+		wait(3 * time.Minute)                                  // for timers and troubles
 		r.storesNone(planted)
 		r.printSecrets() // the last lines of a process are stored as it printed them
 		wait(time.Minute)
@@ -100,6 +101,7 @@ func TestSecretsAreShownOnlyToThoseWhoMayReadThem(t *testing.T) {
 		viewer := r.search("a viewer", client.NewToken{Name: "vera", Role: api.RoleViewer}, apps, secrets)
 		r.findsAll("what the viewer gets", viewer.all.String(), "GET /up?key=${HEALTH}",
 			"${API_TOKEN}", "${JOB_TOKEN}", "shop.example.org")
+		viewer.findsNoHiddenText()
 		for _, call := range calls.All() {
 			readable := call.Right == calls.Read || call.Right == calls.Anyone && call.Effect.Reads()
 			if readable && !viewer.answered[call.Name] && notSearched[call.Name] == "" {

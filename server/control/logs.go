@@ -69,25 +69,30 @@ func (s *Server) rackLogs(stream sessionStream, q api.LogQuery) error {
 }
 
 func (s *Server) sendLogs(stream sessionStream, v *state.View, q api.LogQuery) error {
-	ctx, send := stream.Context(), linesToClient(stream)
-	if q.Follow && q.Job != "" {
-		err := s.followLogs(ctx, logFollow{query: q, send: send, ended: func(v *state.View) bool {
-			j, ok := v.Job(q.Job)
-			return !ok || j.Status.Ended()
-		}})
-		if err != nil {
-			return err
-		}
-		return stream.Send(exitFrame(0))
+	ctx, read := stream.Context(), s.readLogs
+	if q.Filter != "" && q.App != "" && !s.cfg.Callers.CanExec(ctx, q.App) {
+		read = s.searchShownText
 	}
-	if q.Follow {
-		return s.followLogs(ctx, logFollow{query: q, send: send})
-	}
-	nodes, _ := logNodes(v, q, s.cfg.Now())
-	if err := s.history(ctx, q, nodes, send); err != nil {
+	if err := read(ctx, v, q, linesToClient(stream)); err != nil {
 		return err
 	}
 	return stream.Send(exitFrame(0))
+}
+
+// readLogs sends the lines of a query. With Follow, it ends only with the job that the query names, or with an error.
+func (s *Server) readLogs(ctx context.Context, v *state.View, q api.LogQuery, send sendLines) error {
+	if !q.Follow {
+		nodes, _ := logNodes(v, q, s.cfg.Now())
+		return s.history(ctx, q, nodes, send)
+	}
+	follow := logFollow{query: q, send: send}
+	if q.Job != "" {
+		follow.ended = func(v *state.View) bool {
+			j, ok := v.Job(q.Job)
+			return !ok || j.Status.Ended()
+		}
+	}
+	return s.followLogs(ctx, follow)
 }
 
 // linesToOutput turns log lines back into the output of the process.
