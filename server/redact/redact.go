@@ -38,7 +38,7 @@ type Filter struct {
 	cfg       Config
 	calls     map[string]*calls.Call
 	mu        sync.Mutex
-	redactors map[version]*strings.Replacer
+	redactors map[version]func() (*strings.Replacer, error)
 }
 
 // New returns a Filter.
@@ -189,24 +189,22 @@ type version struct {
 // keptFor is how long redactors are cached. It is short, because they contain secrets.
 const keptFor = 10 * time.Second
 
+// redactor returns that of an app. Making it decrypts the app's releases, which only the calls about that app wait for.
 func (f *Filter) redactor(app api.AppName) (*strings.Replacer, error) {
 	v := f.cfg.View()
 	key := versionOf(v, app)
 	f.mu.Lock()
-	defer f.mu.Unlock()
-	if cached := f.redactors[key]; cached != nil {
-		return cached, nil
-	}
-	redactor, err := f.cfg.Redactor(v, app)
-	if err != nil {
-		return nil, err
-	}
 	if f.redactors == nil {
-		f.redactors = map[version]*strings.Replacer{}
+		f.redactors = map[version]func() (*strings.Replacer, error){}
 		time.AfterFunc(keptFor, f.forget)
 	}
-	f.redactors[key] = redactor
-	return redactor, nil
+	get := f.redactors[key]
+	if get == nil {
+		get = sync.OnceValues(func() (*strings.Replacer, error) { return f.cfg.Redactor(v, app) })
+		f.redactors[key] = get
+	}
+	f.mu.Unlock()
+	return get()
 }
 
 func (f *Filter) forget() {
