@@ -21,11 +21,8 @@ const (
 	secretMin = 6
 )
 
-var (
-	secretName = regexp.MustCompile(`(?i)pass|pwd|secret|token|key|cred|auth|private|salt`)
-	// plainValue is a word or a number: "production", "10485760", "20.11.1".
-	plainValue = regexp.MustCompile(`^(?:[A-Za-z]{1,16}|[0-9.]{1,16})$`)
-)
+// plainValue is a word or a number: "production", "10485760", "20.11.1".
+var plainValue = regexp.MustCompile(`^(?:[A-Za-z]{1,16}|[0-9.]{1,16})$`)
 
 // mask hides the values of an environment in everything that leaves the builder. A nil mask hides nothing.
 type mask struct {
@@ -54,7 +51,7 @@ func newMask(env map[string]string) *mask {
 }
 
 func worthHiding(name, value string) bool {
-	if secretName.MatchString(name) {
+	if api.SuggestsSecret(name) {
 		return len(value) >= secretMin
 	}
 	return len(value) >= hiddenMin && !plainValue.MatchString(value)

@@ -17,10 +17,7 @@ import (
 // give the value away.
 const secretMin, wordMax = 6, 12
 
-var (
-	secretName = regexp.MustCompile(`(?i)pass|pwd|secret|token|key|cred|auth|private|salt|dsn`)
-	plainWord  = regexp.MustCompile(`^(?:[a-z]+|[A-Z]+|[0-9.]+)$`)
-)
+var plainWord = regexp.MustCompile(`^(?:[a-z]+|[A-Z]+|[0-9.]+)$`)
 
 // redactions collects what to hide from those who may not read an app's variables.
 type redactions struct {
@@ -68,7 +65,7 @@ func (r *redactions) addManifest(text string, env map[string]string) {
 		r.public[setting] = true
 	}
 	for _, value := range found.Values {
-		if secretName.MatchString(value.Written) || !isWord(value.Text) {
+		if api.SuggestsSecret(value.Written) || !isWord(value.Text) {
 			r.hidden[value.Text] = value.Written
 		}
 	}
@@ -91,7 +88,7 @@ func (r *redactions) addVariable(name, value string) {
 	case isWord(value):
 	case name == "":
 		r.hidden[value] = cmp.Or(r.hidden[value], "***")
-	case secretName.MatchString(name):
+	case api.SuggestsSecret(name):
 		r.hidden[value] = "${" + name + "}"
 	}
 }
