@@ -77,7 +77,8 @@ func TestAnotherAppReachesOnlyWhatIsDeclared(t *testing.T) {
 
 	all := r.listeners()
 	for app, declared := range map[string][]string{
-		"blog":  {"blog/web:8000", "office/api:8000", "office/web:8000", "office/web:8001", "wiki/proxy:8000"},
+		"blog": {"blog/web:8000", "office/api:8000", "office/picky:8000", "office/web:8000", "office/web:8001",
+			"wiki/proxy:8000"},
 		"guest": {"guest/web:8000", "office/partner:8000", "office/partner:8001", "office/partner:8002"},
 	} {
 		for _, from := range r.copies(app) {
@@ -183,7 +184,7 @@ func (r *isolated) composeNetworksSeparate(all []listener) {
 		}
 		return ports
 	}
-	others := []string{"blog/web:8000", "office/api:8000", "office/web:8000", "office/web:8001"}
+	others := []string{"blog/web:8000", "office/api:8000", "office/picky:8000", "office/web:8000", "office/web:8001"}
 	want := map[api.ServiceName][]string{"proxy": append(of("proxy", "app"), others...),
 		"app": append(of("proxy", "app", "store"), others...), "store": of("app", "store")}
 	for _, from := range all {

@@ -56,7 +56,7 @@ const (
 
 	ByDefault    Reason = "default"    // the service declares no port for other apps
 	ByPort       Reason = "port"       // it declares other ports than the one that was called
-	ByProtection Reason = "protection" // it has a login, a whitelist or a denylist
+	ByProtection Reason = "protection" // it has a login or a whitelist
 	ByNetwork    Reason = "network"    // one of the two services is isolated, or they share no network
 )
 

@@ -60,10 +60,10 @@ func duringDeployment(newer, older isolation.Service) isolation.Service {
 	return s
 }
 
-// protected reports whether routers refuse some clients of a service.
+// protected reports whether routers admit only certain clients of a service. A denylist does not count: it blocks a
+// few visitors, and the service stays public.
 func protected(s *api.ServiceSpec) bool {
-	return limits(s.Whitelist) || len(s.Denylist) > 0 ||
-		s.HTTP != nil && (len(s.HTTP.Logins) > 0 || s.HTTP.ForwardAuth != nil)
+	return limits(s.Whitelist) || s.HTTP != nil && (len(s.HTTP.Logins) > 0 || s.HTTP.ForwardAuth != nil)
 }
 
 // limits reports whether a whitelist leaves somebody out.

@@ -20,6 +20,7 @@ func TestDeclared(t *testing.T) {
 		"database":           {[]spec{{Port: main, Internal: true, Resource: "postgres"}}, "{[] false [] false}"},
 		"pooler":             {[]spec{{Port: main, Internal: true, PoolerOf: "db"}}, "{[] false [back] true}"},
 		"a whitelist of all": {[]spec{{Port: main, Whitelist: []string{"0.0.0.0/0"}}}, "{[{80 false}] false [] false}"},
+		"a denylist":         {[]spec{{Port: main, Denylist: []string{"192.0.2.7/32"}}}, "{[{80 false}] false [] false}"},
 		"balancers": {[]spec{{Port: main, Balancers: []api.Balancer{{Target: 22}, {Target: 80, Whitelist: []string{"10.0.0.0/8"}}}}},
 			"{[{22 false}] false [] false}"},
 		"a new port":     {[]spec{{Port: api.Port{Number: 81}}, {Port: main}}, "{[{80 false} {81 false}] false [] false}"},

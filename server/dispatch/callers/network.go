@@ -88,7 +88,7 @@ func Cause(c *api.Call) string {
 		isolation.Confined:     "the caller may call no other app",
 		isolation.ByDefault:    "the service declares no port for other apps",
 		isolation.ByPort:       "the service does not declare the port that was called",
-		isolation.ByProtection: "the service has a login or a list of addresses",
+		isolation.ByProtection: "the service has a login or a whitelist",
 		isolation.ByNetwork:    "one of the services is only on internal networks",
 	}[isolation.Reason(c.Refusal)]
 }
