@@ -193,6 +193,25 @@ func TestARefusedCallIsATroubleOfTheCaller(t *testing.T) {
 	})
 }
 
+func TestANodeThatStaysDownDoesNotKeepAnUpgradedRackOpen(t *testing.T) {
+	need.Root(t)
+	withStoredMachine(t, "0.6.0", func(s *storedRack) {
+		r, f := s.rack, &s.node.firewall
+		s.node.awaitCopies(oldrack.App)
+		succeeded(r, r.deploy("bank", withWorker("")))
+		f.counts("shop", "bank", "worker", false)
+		other := newMachine(r, "n2")
+		other.version = s.node.version
+		other.startAgent()
+		defer other.shutDown()
+		r.awaitNodes(2)
+		other.powerOff()
+		r.must(r.FinishUpgrade(r.ctx))
+		r.await("the closing", 11*time.Minute, func() bool { return !f.lets("blog", "bank", "worker") })
+		r.wantAllowances("bank", "worker [shop]")
+	})
+}
+
 func TestANodeThatCannotKeepAppsApart(t *testing.T) {
 	lacking := func(c *agent.Config) {
 		c.Node.Attributes = map[string]string{api.AttributeNoIsolation: "its kernel lacks the module br_netfilter"}

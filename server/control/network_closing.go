@@ -16,6 +16,8 @@ import (
 const (
 	// closeAgain is how long the leader waits before it asks nodes again that did not answer.
 	closeAgain = 5 * time.Second
+	// closeWait is how long the apps stay open for the sake of such nodes. It is enough for a reboot.
+	closeWait = 10 * time.Minute
 	// settleMax is how long the nodes have to enforce the new default before they are asked for the last time, and
 	// settlePause is the time between two checks.
 	settleMax, settlePause = 10 * time.Second, 50 * time.Millisecond
@@ -24,6 +26,7 @@ const (
 // closeApps closes the apps of an upgraded rack by default, and keeps the calls between them as allowances. It is a
 // loop of the leader, and ends when that is done.
 func (s *Server) closeApps(ctx context.Context) error {
+	var deadline time.Time
 	for {
 		v, err := term.Await(ctx, s.cfg.Store, func(v *state.View) bool {
 			return v.ClosedByDefault() || v.Rack().Closing != state.ClosingDone
@@ -31,48 +34,34 @@ func (s *Server) closeApps(ctx context.Context) error {
 		if err != nil || v.Rack().Closing == state.ClosingDone {
 			return nil // the term has ended, or the work
 		}
-		silent := s.advanceClosing(ctx, v)
-		s.troubles.NoteClosing(silent)
-		if len(silent) > 0 && !term.Sleep(ctx, closeAgain) || ctx.Err() != nil {
+		if deadline.IsZero() {
+			deadline = s.cfg.Now().Add(closeWait)
+		}
+		if v.Rack().Closing == state.ClosingSettles {
+			s.awaitRules(ctx)
+		}
+		evidence, silent := s.collectEvidence(ctx, v)
+		awaited := callers.Awaited(v, silent)
+		s.troubles.NoteClosing(awaited)
+		if len(awaited) == 0 || !s.cfg.Now().Before(deadline) {
+			if err = s.advanceClosing(ctx, v.Rack().Closing, evidence); err == nil {
+				continue
+			}
+			s.cfg.Log.Warn("cannot close the apps yet", "err", err)
+		}
+		if !term.Sleep(ctx, closeAgain) {
 			return nil
 		}
 	}
 }
 
-// advanceClosing does the work of one stage. The first needs all nodes: without them, it returns why each is missing.
-func (s *Server) advanceClosing(ctx context.Context, v *state.View) (missing map[api.NodeID]string) {
-	stage := v.Rack().Closing
-	if stage == state.ClosingSettles {
-		s.awaitRules(ctx)
-	} else if missing = unsurveyable(v); len(missing) > 0 {
-		return missing
-	}
-	evidence, missing := s.collectEvidence(ctx, v)
-	if stage == state.ClosingCollects && len(missing) > 0 {
-		return missing
-	}
+// advanceClosing records the allowances that a stage has found, and begins the next stage.
+func (s *Server) advanceClosing(ctx context.Context, stage state.ClosingStage, evidence callers.Evidence) error {
 	found, err := (&callers.Reader{Secrets: s.secrets.Release}).Allowances(s.cfg.Store.View(), evidence)
 	if err != nil { // such a release cannot start a process either
 		s.cfg.Log.Error("allowances for the variables of some releases left out", "err", err)
 	}
-	// If this fails, the term has ended or the stage is over.
-	_ = term.Do(ctx, s.cfg.Store, s.cfg.Now, state.AdvanceClosing{From: stage, Allowances: found})
-	return nil
-}
-
-// unsurveyable returns the nodes that cannot tell their calls now, each with the reason.
-func unsurveyable(v *state.View) map[api.NodeID]string {
-	all := map[api.NodeID]string{}
-	for n := range v.Nodes() {
-		switch why := unaskable(n); {
-		case n.Capacity.CPU == 0: // it has never started
-		case why != "":
-			all[n.ID] = why
-		case api.ParseLevel(n.Attributes[api.AttributeLevel]) <= api.OldestLevel:
-			all[n.ID] = "it still runs slipway " + n.Version
-		}
-	}
-	return all
+	return term.Do(ctx, s.cfg.Store, s.cfg.Now, state.AdvanceClosing{From: stage, Allowances: found})
 }
 
 // collectEvidence asks the nodes about their calls. It also returns why some have not answered.
@@ -100,7 +89,7 @@ func (s *Server) awaitRules(ctx context.Context) {
 
 // awaitClosing lets the end of an upgrade wait for closeApps, unless that has to wait for a node.
 func (s *Server) awaitClosing(ctx context.Context) {
-	if len(unsurveyable(s.cfg.Store.View())) == 0 {
+	if len(callers.Awaited(s.cfg.Store.View(), nil)) == 0 {
 		done := func(v *state.View) bool { return v.Rack().Closing == state.ClosingDone }
 		term.AwaitFor(ctx, s.cfg.Store, 2*settleMax, done)
 	}

@@ -137,7 +137,7 @@ func (s *search) closing() {
 		s.add(api.Trouble{Kind: api.TroubleUpgrade, Object: "network", State: "waiting",
 			Summary:  "apps are still open to each other",
 			Evidence: []string{"the rack cannot learn which calls to keep from these nodes: " + some(nodes)},
-			Advice:   "Start, upgrade or repair each of these nodes, or remove it. The rack then closes its apps by itself.",
+			Advice:   "Start or upgrade these nodes. The rack waits ten minutes for them, and then closes its apps anyway.",
 			Next:     []string{command("", "nodes")}})
 	}
 }

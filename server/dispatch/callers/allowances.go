@@ -16,6 +16,26 @@ type Evidence struct {
 	Surveys []isolation.Survey
 }
 
+// Awaited returns the nodes whose calls an upgraded rack should learn before it closes its apps, each with the reason
+// why it has not told them. silent has the nodes that were asked in vain. A node that cannot keep apps apart has
+// counted no calls, and refuses none, so the others do not wait for it.
+func Awaited(v *state.View, silent map[api.NodeID]string) map[api.NodeID]string {
+	all := map[api.NodeID]string{}
+	for n := range v.Nodes() {
+		switch {
+		case v.Rack().Closing != state.ClosingCollects, n.NoIsolation() != "":
+		case n.Capacity.CPU == 0: // it has never started
+		case n.Status != api.NodeReady:
+			all[n.ID] = "it is " + string(n.Status)
+		case api.ParseLevel(n.Attributes[api.AttributeLevel]) <= api.OldestLevel:
+			all[n.ID] = "it still runs slipway " + n.Version
+		case silent[n.ID] != "":
+			all[n.ID] = silent[n.ID]
+		}
+	}
+	return all
+}
+
 // use is the use of a service by another app.
 type use struct {
 	from api.AppName
