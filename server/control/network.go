@@ -179,7 +179,7 @@ func (s *Server) explainRefusals(ctx context.Context, w *whyBuilder, a *api.App,
 		service = spec.Name
 	}
 	p, _ := s.policy(w.view) // without a link that cannot be read, as nodes have it
-	if !p.Guards() {
+	if !p.Guards() || len(w.view.AppNames()) < 2 {
 		return
 	}
 	mine := func(app api.AppName, name api.ServiceName) bool {
