@@ -132,6 +132,14 @@ func (p *pass) portWarning(d *api.Deployment, spec *api.ServiceSpec, seen *api.S
 	if seen.Web == 0 || d.Previous != "" || !steps.Portless(r) {
 		return ""
 	}
-	return fmt.Sprintf("%s speaks HTTP on port %d, and the app has no URL. If it should have one, give it that port",
-		spec.Name, seen.Web)
+	return fmt.Sprintf("%s speaks HTTP on port %d, and the app has no URL. If it should have one, %s",
+		spec.Name, seen.Web, howToPublish(spec, seen.Web, steps.HoldsManifest(p.v, d.Release)))
+}
+
+// howToPublish says what gives a service a URL for a port. held means that the rack holds the manifest.
+func howToPublish(spec *api.ServiceSpec, port int, held bool) string {
+	if spec.Docker == "" || held {
+		return "give it that port"
+	}
+	return fmt.Sprintf("write `{target: %d, published: 80, app_protocol: http}` under its ports", port)
 }
