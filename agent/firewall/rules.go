@@ -63,7 +63,40 @@ func script(table, bridge string, t *isolation.Table) string {
 	}
 	return strings.NewReplacer("TABLE", table, "BRIDGE", strconv.Quote(bridge), "NETWORK", t.Network.String(),
 		"MAIL", mailPorts, "MASK", t.ProcessMask().String(), "GROUPS", groups, "HOSTS", t.HostMask().String(),
-		"SUBNETS", t.SubnetMask().String()).Replace(`table bridge TABLE
+		"SUBNETS", t.SubnetMask().String()).Replace(
+		bridgeTable + when(t.Policy.Guards(), broadcastChains) + "}\n" + callsTable + `	chain guard {
+		ct state != established ip daddr != @known goto end
+		iifname != BRIDGE ip saddr != @known ct status & dnat == 0 ip saddr & SUBNETS @checking return
+		ct state != established ip saddr != @known drop
+		` + when(t.Policy.ByDefault, "ip saddr @known ip daddr @known goto check") + `
+		ip daddr @closed ip saddr @known goto check
+		ip saddr @confined ip daddr @known goto check
+	}
+	chain calls {
+		ip saddr @mailless ip daddr != NETWORK tcp dport MAIL goto end
+		` + guard + `
+		ip saddr != NETWORK accept
+		ip daddr != NETWORK accept
+		ip saddr & MASK == 0.0.0.0 accept
+		ip daddr & MASK == 0.0.0.0 accept
+		` + when(t.Policy.Guards(), "jump guard") + `
+		ct status confirmed accept
+		tcp flags & syn == 0 accept
+		iifname != BRIDGE ct status & dnat == 0 accept
+		update @passed { ip saddr . ip daddr counter }
+	}
+	chain forward {
+		type filter hook forward priority filter + 10; policy accept;
+		` + first + `
+		iifname BRIDGE goto calls
+		oifname BRIDGE goto calls
+	}
+}
+`)
+}
+
+// bridgeTable begins the table that keeps a process from sending with the address of another.
+const bridgeTable = `table bridge TABLE
 delete table bridge TABLE
 table bridge TABLE {
 	set ports { type ifname; }
@@ -77,8 +110,10 @@ table bridge TABLE {
 		ether type arp iifname . ether saddr . arp saddr ip @sources accept
 		drop
 	}
-` + when(t.Policy.Guards(), broadcastChains) + `}
-table ip TABLE
+`
+
+// callsTable begins the table that decides about calls, with the parts that are the same for every policy.
+const callsTable = `table ip TABLE
 delete table ip TABLE
 table ip TABLE {
 	set known { type ipv4_addr; }
@@ -114,36 +149,7 @@ table ip TABLE {
 		update @refused { ip saddr . ip daddr counter }
 		goto end
 	}
-	chain guard {
-		ct state != established ip daddr != @known goto end
-		iifname != BRIDGE ip saddr != @known ct status & dnat == 0 ip saddr & SUBNETS @checking return
-		ct state != established ip saddr != @known drop
-		` + when(t.Policy.ByDefault, "ip saddr @known ip daddr @known goto check") + `
-		ip daddr @closed ip saddr @known goto check
-		ip saddr @confined ip daddr @known goto check
-	}
-	chain calls {
-		ip saddr @mailless ip daddr != NETWORK tcp dport MAIL goto end
-		` + guard + `
-		ip saddr != NETWORK accept
-		ip daddr != NETWORK accept
-		ip saddr & MASK == 0.0.0.0 accept
-		ip daddr & MASK == 0.0.0.0 accept
-		` + when(t.Policy.Guards(), "jump guard") + `
-		ct status confirmed accept
-		tcp flags & syn == 0 accept
-		iifname != BRIDGE ct status & dnat == 0 accept
-		update @passed { ip saddr . ip daddr counter }
-	}
-	chain forward {
-		type filter hook forward priority filter + 10; policy accept;
-		` + first + `
-		iifname BRIDGE goto calls
-		oifname BRIDGE goto calls
-	}
-}
-`)
-}
+`
 
 // broadcastChains give a broadcast or multicast packet only to the processes that its sender may call on all ports.
 const broadcastChains = `	chain listeners {
