@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"slipway/e2e/need"
 )
 
 // shell runs a script in a directory, with a home of its own.
@@ -20,9 +22,7 @@ type shell struct {
 
 func newShell(t *testing.T) shell {
 	t.Parallel()
-	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip("git is not installed")
-	}
+	need.Program(t, "git")
 	return shell{t, t.TempDir(), t.TempDir()}
 }
 
