@@ -19,6 +19,7 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
+	"time"
 )
 
 func main() {
@@ -62,8 +63,8 @@ func run(args []string, out io.Writer) error {
 func runJobs(jobs []job, all packages, remark string, out io.Writer) error {
 	var sum tally
 	for _, j := range jobs {
-		fmt.Fprintf(out, "== %s\n", j.name)
-		t, err := goTest(j, all, out)
+		fmt.Fprintf(out, "== %s, from %s\n", j.name, time.Now().Format(time.TimeOnly))
+		t, err := inParts(j, all, out)
 		if err != nil {
 			return err
 		}

@@ -17,6 +17,7 @@ type job struct {
 	flags    []string // of go test
 	packages []string // in the order in which they start
 	only     []test   // if set, no other tests of these packages run
+	parts    int      // how many processes share these tests; 0 means one
 	args     []string // of the test program
 	env      []string
 }
@@ -70,15 +71,23 @@ func leftOver(all packages) string {
 // rack has a session of its own, so the kernel gives it as much processor time as all compilers together.
 const builder = "e2e/programs"
 
+// simulated are the packages with racks in virtual time. Their tests only compute, mostly one after the other. Beside
+// real racks they would starve like the compilers, and then run alone on one processor.
+var simulated = []string{"e2e/bubble", "cmd/slipwayd/sim"}
+
 // ciJobs are those of make ci. turn chooses what is fuzzed.
 func ciJobs(all packages, turn int) []job {
 	raced, plain := all.splitByRace(inCI)
-	builds := slices.DeleteFunc(slices.Clone(plain), func(t test) bool { return t.pkg != builder })
-	jobs := []job{
-		underRace(named("slow tests, race detector", raced)),
-		named("programs", builds),
-		named("racks and slow tests", slices.DeleteFunc(plain, func(t test) bool { return t.pkg == builder })),
+	take := func(paths ...string) (taken []test) {
+		wanted := func(t test) bool { return slices.Contains(paths, t.pkg) }
+		taken = slices.DeleteFunc(slices.Clone(plain), func(t test) bool { return !wanted(t) })
+		plain = slices.DeleteFunc(plain, wanted)
+		return taken
 	}
+	programs, virtual := named("programs", take(builder)), named("racks in virtual time", take(simulated...))
+	virtual.parts = runtime.NumCPU() + 1
+	jobs := []job{underRace(named("slow tests, race detector", raced)), programs, virtual,
+		named("racks and slow tests", plain)}
 	for i := range jobs {
 		jobs[i].target = inCI
 		jobs[i].flags = append(jobs[i].flags, together(), "-timeout=55m")

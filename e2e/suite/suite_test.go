@@ -113,6 +113,15 @@ func TestSecond(t *testing.T) { t.Error("it belongs to make test") }`)
 	prints(t, nil, "ci", "\n2 passed, 0 failed, 0 skipped\n")
 }
 
+func TestThePartsOfAJobRunEachTestOnce(t *testing.T) {
+	enter(t, "e2e/bubble/x_test.go", `
+func TestA(t *testing.T) { need.Time(t) }
+func TestB(t *testing.T) { t.Error("in another part") }
+func TestC(t *testing.T) {}
+func TestD(t *testing.T) {}`)
+	prints(t, errFailed, "ci", "in another part", "\n3 passed, 1 failed, 0 skipped\n")
+}
+
 func TestWhatIsNoPass(t *testing.T) {
 	for says, text := range map[string]string{
 		"it is wrong":           `func TestIt(t *testing.T) { t.Run("part", func(t *testing.T) { t.Error("it is wrong") }) }`,
