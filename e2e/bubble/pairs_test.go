@@ -30,12 +30,18 @@ func moments(kinds ...api.OperationKind) []moment {
 	return need.Size([]moment{{0, true}, {900 * time.Millisecond, false}, {2800 * time.Millisecond, true}}, all)
 }
 
+// pairedInCI are the operations during which CI begins each other one. The finders of e2e/mutants need them.
+var pairedInCI = []api.OperationKind{api.OpDeployment, api.OpJob, api.OpRestore, api.OpRevert, api.OpRun, api.OpTimer}
+
 // TestEveryPair begins each kind of operation during each other one, and during itself. Both must succeed. The second
 // may be refused, and must then succeed afterwards, as its error advises. A second app writes to the same database,
 // except in moves to AWS, which refuse a shared database.
 func TestEveryPair(t *testing.T) {
 	for _, first := range api.OperationKinds() {
 		t.Run(string(first), func(t *testing.T) {
+			if !slices.Contains(pairedInCI, first) {
+				need.Long(t)
+			}
 			t.Parallel()
 			// Each round checks the whole ledger, so the long test takes a new rack for each pair.
 			for seconds := range slices.Chunk(api.OperationKinds(), need.Size(len(api.OperationKinds()), 1)) {

@@ -15,6 +15,7 @@ import (
 	"slipway/agent"
 	"slipway/api"
 	"slipway/api/client"
+	"slipway/e2e/need"
 )
 
 // withLayers runs a test on a rack with one node, whose containers have directories for what they write.
@@ -147,7 +148,7 @@ func TestUploadsCanBeRescuedForAWeekAndAfterAnUndelete(t *testing.T) {
 		if !offered() {
 			t.Fatal("status does not offer the files after a day")
 		}
-		if testing.Short() {
+		if wholeWeek := need.Size(false, true); !wholeWeek { // it takes minutes
 			return
 		}
 		if wait(api.StraysKept - 24*time.Hour); offered() {

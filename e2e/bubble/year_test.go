@@ -54,10 +54,10 @@ type year struct {
 // TestAYearOnASmallServer runs twenty apps that state no size, with daily builds and backups, growing data, power cuts,
 // wrong clocks and months without power. Each day all apps must answer, and the user deploys, rolls back and restores.
 func TestAYearOnASmallServer(t *testing.T) {
-	need.Time(t)
+	need.Long(t)
 	dir := t.TempDir()
 	y := &year{
-		rand: rand.New(rand.NewPCG(*yearSeed, 0)), days: cmp.Or(*yearDays, need.Size(16, 365)),
+		rand: rand.New(rand.NewPCG(*yearSeed, 0)), days: cmp.Or(*yearDays, 365),
 		today: time.Date(2005, 1, 1, 12, 0, 0, 0, time.UTC),
 		disk:  &yearDisk{serverDir: filepath.Join(dir, "server"), layers: map[string]string{}, least: yearDiskSize},
 		rows:  map[api.AppName]string{}, previous: map[api.AppName]api.ReleaseID{},

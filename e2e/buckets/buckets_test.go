@@ -37,6 +37,7 @@ func afterPowerLoss(t *testing.T, image string) *server {
 // TestWhatWasAcknowledgedSurvivesALossOfPower cuts the power after each kind of change, since a sync for one also
 // commits those before it.
 func TestWhatWasAcknowledgedSurvivesALossOfPower(t *testing.T) {
+	need.Long(t)
 	image := newDisk(t, "128M")
 	dir := mount(t, image)
 	s, ctx := start(t, dir), t.Context()

@@ -14,7 +14,7 @@ import (
 
 // TestGoProgram builds a Go program in an image that contains the machine's own toolchain.
 func TestGoProgram(t *testing.T) {
-	need.Rack(t)
+	need.Long(t)
 	t.Parallel()
 	r := newRack(t)
 	b := newBuilder(t, r, func(c *build.Config) { c.Memory = 2 * api.GiB })

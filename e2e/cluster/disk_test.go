@@ -98,7 +98,7 @@ func (r *rack) only(app api.AppName, before api.ProcessID) (id api.ProcessID) {
 // TestTheDiskOfANodeFills: a database outgrows its storage, a process fills the rest of the disk, and then something else
 // does. The rack says so each time, ends the process, and keeps the database.
 func TestTheDiskOfANodeFills(t *testing.T) {
-	need.Rack(t)
+	need.Long(t)
 	t.Parallel()
 	disk := smallDisk(t)
 	r := &rack{rig.Start(t, rig.Config{Servers: 1, Nodes: 1, Data: []string{t.TempDir(), disk}})}

@@ -246,7 +246,7 @@ func (r *rack) dataDirs(node *rig.Part) []string {
 // TestADatabaseComesBackOnItsOnlyNode: from a first start that was cut off, a damaged page, a mistaken restore, a
 // load that fails, and a disk that is not mounted.
 func TestADatabaseComesBackOnItsOnlyNode(t *testing.T) {
-	need.Rack(t)
+	need.Long(t)
 	r := start(t, "", 1, 1)
 	r.BaseImages("postgres")
 	node, src := r.Nodes()[0], r.source(numberedRows+files)

@@ -52,7 +52,7 @@ func callingApp(script string) string {
 // TestUpgradeKeepsCallsBetweenApps: in version 0.6.0, apps call each other without a declaration. No call fails while
 // the machines are upgraded, when the upgrade is finished, or in a later deployment. Other apps are refused afterwards.
 func TestUpgradeKeepsCallsBetweenApps(t *testing.T) {
-	need.Rack(t)
+	need.Long(t)
 	present, released := programs.Need(t), programs.Released(t, "0.6.0").Programs(t)
 	r := &isolated{rack: &rack{rig.Start(t, rig.Config{Servers: 1, Nodes: 2, Bin: released})}}
 	r.BaseImages("busybox", "memcached")

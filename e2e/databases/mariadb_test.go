@@ -42,7 +42,7 @@ func (s *server) hasStore(queued bool) {
 
 // TestMariaDBBackupIsWhole: all databases come back with accounts and grants, wherever they are restored.
 func TestMariaDBBackupIsWhole(t *testing.T) {
-	need.Time(t)
+	need.Long(t)
 	t.Parallel()
 	s := start(t, "mariadb")
 	s.must(s.tools.Console, store)

@@ -140,6 +140,7 @@ func TestAnAppArrivesFromConvox(t *testing.T) {
 	second, third := exportedBuild(t, 2, image), exportedBuild(t, 3, image)
 
 	t.Run("after two failures", func(t *testing.T) {
+		need.Long(t)
 		t.Parallel()
 		r := r.on(t)
 		const needsRows = `START=test "$(psql "$DATABASE_URL" -Atc 'SELECT count(*) FROM orders')" = 2`

@@ -46,7 +46,7 @@ type data struct {
 // TestDataOutlivesEverything: what a database has confirmed is there after whatever ends, is deployed or is changed.
 func TestDataOutlivesEverything(t *testing.T) {
 	need.Rack(t)
-	deployments := need.Size(10, 50)
+	deployments := need.Size(3, 50)
 	t.Parallel()
 	r := start(t)
 	r.BaseImages("postgres", "redis")

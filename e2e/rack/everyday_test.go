@@ -27,8 +27,11 @@ func TestEverydayCommands(t *testing.T) {
 	t.Parallel()
 	r := start(t)
 	r.DefaultDatabases()
-	for _, p := range projects() {
+	for i, p := range projects() {
 		t.Run(p.name, func(t *testing.T) {
+			if i > 0 { // each takes minutes
+				need.Long(t)
+			}
 			t.Parallel()
 			a := newRecorder(r.on(t), p, seed)
 			steps := slices.Repeat(a.everydaySteps(), rounds)

@@ -13,7 +13,7 @@ import (
 // The upgrade must restart nothing. Each app's next deployment must then keep all that its running copies have written,
 // and the app can still be restarted, scaled and rolled back to the release that it had.
 func TestEverydayAppsAreUpgraded(t *testing.T) {
-	need.Rack(t)
+	need.Long(t)
 	t.Parallel()
 	r := startWith(t, rig.Config{Place: rig.InOneProcess, Bin: programs.LastRelease().Programs(t)})
 	r.DefaultDatabases()

@@ -49,7 +49,7 @@ func (w *writers) dropsATable() {
 }
 
 func TestADroppedTableOfMariaDBIsBackFromOneSecondBefore(t *testing.T) {
-	need.Rack(t)
+	need.Long(t)
 	t.Parallel()
 	r := start(t)
 	r.BaseImages("mariadb")

@@ -35,7 +35,7 @@ fi
 
 // TestAProofRunsOnAVolume, which is removed whether the proof succeeds or dies. A proof that dies is quoted.
 func TestAProofRunsOnAVolume(t *testing.T) {
-	need.Rack(t)
+	need.Long(t)
 	t.Parallel()
 	r := start(t)
 	r.BaseImages("postgres")

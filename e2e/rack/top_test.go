@@ -124,7 +124,7 @@ func TestAFullRedis(t *testing.T) {
 
 // TestAnAppThatIsNoSuperuser: it owns its data, also after an import, a restore and a new password, and can do no more.
 func TestAnAppThatIsNoSuperuser(t *testing.T) {
-	need.Rack(t)
+	need.Long(t)
 	t.Parallel()
 	r := start(t)
 	r.BaseImages("postgres")

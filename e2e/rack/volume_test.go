@@ -206,6 +206,7 @@ services:
 
 // lateCrashRollsBack: a worker is not live because it has started, nor if one of its ports stays closed.
 func lateCrashRollsBack(t *testing.T, r *rack) {
+	need.Long(t) // a port that never opens is given five minutes
 	const app = "late"
 	quick := lateWorker + "    deployment: {watch: 1}\n"
 	r.mustDeployText(app, quick)

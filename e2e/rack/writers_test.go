@@ -14,7 +14,7 @@ import (
 // TestVolumesOfImagesAndTheirWriters: with no option set, the data in a VOLUME is kept and has one writer, and an app
 // that does not use its VOLUME keeps its replicas.
 func TestVolumesOfImagesAndTheirWriters(t *testing.T) {
-	need.Rack(t)
+	need.Long(t)
 	t.Parallel()
 	r := start(t)
 	r.BaseImages("busybox", "postgres")

@@ -51,7 +51,7 @@ func deployText(r *rig.Test, app, manifest string) {
 // lost meanwhile. A deployment ends a trial. What only the new image can read is proposed with a warning, and
 // approval makes a backup.
 func TestUpdatesAreTriedOnTheData(t *testing.T) {
-	need.Rack(t)
+	need.Long(t)
 	r := rig.Start(t, rig.Config{Place: rig.OnLoopback, Servers: 3, Nodes: 1})
 	r.BaseImages("postgres")
 	notes := app{Test: r, visitor: visit(r, "web.notes"), name: "notes"}

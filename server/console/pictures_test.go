@@ -97,7 +97,7 @@ func TestPages(t *testing.T) {
 		if says := awaited[name]; says != "" {
 			b.Await(says)
 		}
-		for i, width := range strings.Split(cmp.Or(*widths, need.Size("390,1440", "390,1024,1440")), ",") {
+		for i, width := range strings.Split(cmp.Or(*widths, need.Size("390", "390,1024,1440")), ",") {
 			if i > 0 && strings.HasPrefix(name, "form-") && *only == "" {
 				break
 			}
