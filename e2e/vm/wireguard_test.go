@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"slipway/api"
 	"slipway/e2e/bench"
 	"slipway/e2e/need"
 )
@@ -73,6 +74,15 @@ func (p pair) connectByHand(t *testing.T) {
 
 // checkKernelCarries fails unless the route to a container on the second machine uses the kernel's WireGuard.
 func (p pair) checkKernelCarries(t *testing.T, container string) {
+	var nodes []api.Node
+	if err := json.Unmarshal([]byte(p.cli(t, "nodes", "--json")), &nodes); err != nil || len(nodes) != 2 {
+		t.Fatal(nodes, err)
+	}
+	for _, n := range nodes { // an upgraded rack switches by itself only with this attribute
+		if n.Attributes[api.AttributeKernelWireGuard] != "true" {
+			t.Errorf("node %s has not found the kernel's WireGuard: %v", n.Name, n.Attributes)
+		}
+	}
 	device := p.one.run(t, "ip -j route get "+container+" | jq -r '.[0].dev'")
 	if kind := p.one.run(t, "ip -j -d link show "+device+" | jq -r '.[0].linkinfo.info_kind'"); kind != "wireguard" {
 		t.Fatalf("packets to %s leave through %s, whose kind is %s", container, device, kind)
