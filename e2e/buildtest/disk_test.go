@@ -36,7 +36,7 @@ func smallDisk(t *testing.T, dir, size string) {
 // TestFullDisk fills the builder's disk in several ways. Each time the error says so, the cache of earlier builds
 // survives, and the next build works.
 func TestFullDisk(t *testing.T) {
-	need.Rack(t)
+	need.Long(t)
 	t.Parallel()
 	r := newRack(t)
 	b := newBuilder(t, r, func(c *build.Config) {

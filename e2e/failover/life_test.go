@@ -44,7 +44,7 @@ func (r *rack) restart(before api.VolumeStatus) {
 // TestADatabaseGainsStandbys: one that runs gets them without a restart, a change is a switch, and a change that does not
 // work never reaches the primary.
 func TestADatabaseGainsStandbys(t *testing.T) {
-	need.Rack(t)
+	need.Long(t)
 	t.Parallel()
 	r := start(t, 1, 3, "mem: 128")
 	started := r.query("SELECT pg_postmaster_start_time()")

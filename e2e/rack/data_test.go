@@ -45,8 +45,8 @@ type data struct {
 
 // TestDataOutlivesEverything: what a database has confirmed is there after whatever ends, is deployed or is changed.
 func TestDataOutlivesEverything(t *testing.T) {
-	need.Rack(t)
-	deployments := need.Size(3, 50)
+	need.Long(t)
+	const deployments = 50
 	t.Parallel()
 	r := start(t)
 	r.BaseImages("postgres", "redis")

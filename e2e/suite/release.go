@@ -26,6 +26,7 @@ var releaseCheck = []stage{
 		"e2e/rack TestDrill",
 		"e2e/rack TestUpgradeOfPostgres",
 		"e2e/rack TestEverydayCommands",
+		"e2e/rack TestDataOutlivesEverything",
 		"e2e/rack TestVolumesOfImagesAndTheirWriters",
 		"e2e/rack TestADroppedTableOfMariaDBIsBackFromOneSecondBefore",
 		"e2e/databases TestMariaDBBackupIsWhole",

@@ -9,7 +9,7 @@
 // A case (cases_test.go) is a function that causes a fault in a scene. The scene returns a record, and the pure
 // functions in verdict_test.go say which promises the record breaks. To add a case, add a row to one of the tables.
 //
-//	go test ./e2e/visitors -run TestCommonFaults -v
+//	SLIPWAY_LONG=1 go test ./e2e/visitors -v -run TestCommonFaults
 //	SLIPWAY_LONG=1 go test ./e2e/visitors -timeout 3h -v -run TestEveryFault -args -racks 8
 //	SLIPWAY_LONG=1 go test ./e2e/visitors -v -run 'TestEveryFault/separate/^engine-hangs$' -args -programs DIR
 //	SLIPWAY_LONG=1 go test ./e2e/visitors -v -run TestEveryFault/seed -args -seed 17 -seeds 1

@@ -18,7 +18,7 @@ var (
 
 // TestCommonFaults cuts the servers off briefly, and then unplugs a machine until its work has moved.
 func TestCommonFaults(t *testing.T) {
-	need.Rack(t)
+	need.Long(t)
 	run(t, 1, on(together, serversCut(12), unplugged.untilHealed(lone)))
 }
 

@@ -64,7 +64,7 @@ const (
 // TestDaemonKilledAtAnyMoment: if containerd is killed at any moment in the life of a container, Remove still removes
 // everything that is left of it.
 func TestDaemonKilledAtAnyMoment(t *testing.T) {
-	need.Rack(t)
+	need.Long(t)
 	m := newMachine(t)
 	image := runtimetest.Image{}
 	image.Entrypoint = []string{"/guest"}
