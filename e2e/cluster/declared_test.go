@@ -35,7 +35,7 @@ resources:
 services:
   web: {<<: *small, port: 8000, ports: [8001], hostPorts: [{port: 8000, host: 9000}]}
   api: {<<: *small, port: 8000, internal: true}
-  login: {<<: *small, port: 8000, ports: [8001], hostPorts: [{port: 8000, host: 9001}], http: {auth: {anna: PASSWORD}}}
+  login: {<<: *small, port: 8000, ports: [8001], hostPorts: [{port: 8001, host: 9001}], http: {auth: {anna: PASSWORD}}}
   sso: {<<: *small, port: 8000, http: {forwardAuth: "http://api:8000/missing"}}
   staff: {<<: *small, port: 8000, whitelist: 10.0.0.0/8}
   picky: {<<: *small, port: 8000, denylist: 198.51.100.0/24}
