@@ -123,7 +123,8 @@ func (o *outsider) runs(args ...string) (out string, code int) {
 
 // readsAll asks for all that the rack has about some builds of shop, and about its bucket.
 func (o *outsider) readsAll(builds []api.BuildInfo) string {
-	commands := []string{"status", "events", "rack bucket", "builds -a shop", "releases -a shop", "logs -a shop --no-follow"}
+	commands := []string{"status", "events --last 1000", "rack bucket", "builds -a shop", "releases -a shop",
+		"logs -a shop --no-follow --since 0"}
 	for _, b := range builds {
 		commands = append(commands, "builds info -a shop "+string(b.ID), "builds logs -a shop "+string(b.ID))
 	}
