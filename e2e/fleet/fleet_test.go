@@ -11,7 +11,7 @@ import (
 // TestFleet: a rack of a hundred nodes gets its processes, tells every node of an address, and
 // replaces what was on nodes that lose their power.
 func TestFleet(t *testing.T) {
-	need.Rack(t)
+	need.Long(t)
 	r := start(t, 10*time.Minute) // a busy leader may wait 30 seconds for each of ten losses
 	w := newWitness(nameOf(fan.app(0), "s0"))
 	f := r.fleet(Config{Nodes: 40, Capacity: roomy, Addresses: true, Assigned: w.assigned, Names: w.names})
