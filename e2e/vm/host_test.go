@@ -22,7 +22,7 @@ func TestHost(t *testing.T) {
 	need.Containers(t)
 	need.Program(t, "qemu-system-x86_64", "qemu-img", "mmdebstrap", "mkfs.ext4", "ssh", "ss")
 	dir := filepath.Join(need.Repository(t), ".vm")
-	old, now := pack(t, "v0.0.1"), pack(t, "v0.0.2")
+	old, now := pack(t, "v9.0.1"), pack(t, "v9.0.2")
 	for _, suite := range []string{"bookworm", "trixie"} {
 		t.Run(suite, func(t *testing.T) {
 			m := newMachine(t, dir, suite, "vm", "10.0.2.15", t.TempDir())
@@ -60,7 +60,7 @@ func host(t *testing.T, m machine, old, now string) {
 
 	before := m.run(t, copies)
 	m.operate(t, now, "rack", "upgrade", "--package", now)
-	m.run(t, "slipway nodes --json | jq -e '.[] | select(.status == \"ready\" and .version == \"v0.0.2\")'")
+	m.run(t, "slipway nodes --json | jq -e '.[] | select(.status == \"ready\" and .version == \"v9.0.2\")'")
 	m.run(t, curl)
 	if after := m.run(t, copies); after != before {
 		t.Errorf("the upgrade replaced processes: %s, before %s", after, before)

@@ -46,7 +46,7 @@ func TestOneLineInstall(t *testing.T) {
 	need.Program(t, "qemu-system-x86_64", "qemu-img", "mmdebstrap", "mkfs.ext4", "ssh", "ss", "apt-ftparchive")
 	key := signing.NewKey(t)
 	m := newMachine(t, filepath.Join(need.Repository(t), ".vm"), "trixie", "vm", "10.0.2.15", t.TempDir())
-	p, later := pair{one: m, deb: pack(t, "v0.0.1")}, pack(t, "v0.0.2")
+	p, later := pair{one: m, deb: pack(t, "v9.0.1")}, pack(t, "v9.0.2")
 	boot(t, m)
 	publish(t, m, p.deb, key)
 	m.run(t, serve)
@@ -146,11 +146,11 @@ func (p pair) aptUpgrade(t *testing.T) {
 	const started, upgrade = "SELECT pg_postmaster_start_time()", "apt-get update -q && apt-get upgrade -qy"
 	m, before := p.one, p.sql(t, started)
 	says(t, m.run(t, `set -e; nodes=$(echo /run/slipway/*/net/rack.json); echo '{"peers": [{"node": "other"}]}' >/tmp/nodes
-		unshare -m sh -ec "mount --bind /tmp/nodes $nodes; `+upgrade+`"; slipwayd version`), "several machines", "v0.0.1")
+		unshare -m sh -ec "mount --bind /tmp/nodes $nodes; `+upgrade+`"; slipwayd version`), "several machines", "v9.0.1")
 
 	end := p.load(t)
 	m.run(t, upgrade)
-	m.await(t, "120", `slipway nodes --json | jq -e '.[] | select(.status == "ready" and .version == "v0.0.2")'`)
+	m.await(t, "120", `slipway nodes --json | jq -e '.[] | select(.status == "ready" and .version == "v9.0.2")'`)
 	m.await(t, "60", "! pgrep -f 'stand-i[n]' && test $(pgrep -fc 'slipwayd route[r]') = 1")
 	end()
 	if now := p.sql(t, started); now != before {

@@ -82,7 +82,7 @@ func TestPair(t *testing.T) {
 func newPair(t *testing.T, suite string) pair {
 	disks, home := filepath.Join(need.Repository(t), ".vm"), t.TempDir()
 	p := pair{newMachine(t, disks, suite, "one", "10.0.2.21", home),
-		newMachine(t, disks, suite, "two", "10.0.2.22", home), pack(t, "v0.0.1")}
+		newMachine(t, disks, suite, "two", "10.0.2.22", home), pack(t, "v9.0.1")}
 	connect(t, &p.one, &p.two)
 	boot(t, p.one, p.two)
 	for i, m := range []machine{p.one, p.two} {

@@ -49,7 +49,7 @@ const upgradedByHand = `set -e; cd /tmp; apt-get update
 apt-get install -y ./slipway_0.0.0_*.deb
 echo '# edited' >>/etc/slipway/server.env
 apt-get install -y --no-remove ./slipway_0.0.1_*.deb </dev/null
-dpkg-query -W -f '${db:Status-Abbrev}${Version}' slipway | grep -x 'ii 0.0.1'
+dpkg-query -W -f '${db:Status-Abbrev}${Version}' slipway | grep -x 'ii 9.0.1'
 grep -x '# edited' /etc/slipway/server.env
 dpkg --purge slipway; rm -rf /etc/slipway /var/lib/slipway; mkdir -p /mnt/volume`
 
@@ -86,7 +86,7 @@ func TestPreparedMachines(t *testing.T) {
 	need.Long(t)
 	need.Containers(t)
 	need.Program(t, "qemu-system-x86_64", "qemu-img", "mmdebstrap", "mkfs.ext4", "ssh", "ss", "curl")
-	p, next := newPrepared(t), pack(t, "v0.0.2")
+	p, next := newPrepared(t), pack(t, "v9.0.2")
 	before := p.states(t)
 	p.three.run(t, "mkdir /mnt/volume/slipway; ln -s /mnt/volume/slipway /var/lib/slipway")
 
@@ -105,7 +105,7 @@ func TestPreparedMachines(t *testing.T) {
 		write(t, filepath.Join(filepath.Dir(next), "aws"), awsCLI)
 		p.one.operate(t, next, "rack", "upgrade", "--package", next, "--no-backup", "--session-manager", "--ssh-user", "root",
 			"--skip", "one", "--skip", "two")
-		says(t, p.three.run(t, "slipwayd version"), "v0.0.2")
+		says(t, p.three.run(t, "slipwayd version"), "v9.0.2")
 	})
 
 	p.cli(t, "nodes", "drain", "three")
@@ -119,7 +119,7 @@ func TestPreparedMachines(t *testing.T) {
 
 func newPrepared(t *testing.T) prepared {
 	disks, home := filepath.Join(need.Repository(t), ".vm"), t.TempDir()
-	p := prepared{deb: pack(t, "v0.0.1")}
+	p := prepared{deb: pack(t, "v9.0.1")}
 	enter := closedNetwork(t)
 	for i, m := range []*machine{&p.one, &p.two, &p.three} {
 		*m = newMachine(t, disks, "bookworm", []string{"one", "two", "three"}[i], "10.0.2.15", home)
@@ -160,7 +160,7 @@ func closedNetwork(t *testing.T) []string {
 func withConffiles(t *testing.T, bin string) string {
 	out := t.TempDir()
 	script := filepath.Join(programs.Released(t, "0.2.0").Tree(t), "scripts/deb.sh")
-	if text, err := exec.Command(script, "v0.0.0", bin, out).CombinedOutput(); err != nil {
+	if text, err := exec.Command(script, "v9.0.0", bin, out).CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", script, err, text)
 	}
 	return packageIn(t, out)

@@ -48,6 +48,7 @@ func TestBenchKernelWireGuard(t *testing.T) {
 		ours = append(ours, p.one.stream(t, inContainer, container))
 		byHand = append(byHand, p.one.stream(t, "", "10.98.0.2"))
 	}
+	t.Logf("Mbit/s between containers: %.0f, by hand: %.0f", ours, byHand)
 	p.cli(t, "rack", "encrypt", "off")
 	for range rounds {
 		plain = append(plain, p.one.stream(t, inContainer, container))
@@ -76,7 +77,7 @@ func (p pair) connectByHand(t *testing.T) {
 func (p pair) checkKernelCarries(t *testing.T, container string) {
 	var nodes []api.Node
 	if err := json.Unmarshal([]byte(p.cli(t, "nodes", "--json")), &nodes); err != nil || len(nodes) != 2 {
-		t.Fatal(nodes, err)
+		t.Error(nodes, err)
 	}
 	for _, n := range nodes { // an upgraded rack switches by itself only with this attribute
 		if n.Attributes[api.AttributeKernelWireGuard] != "true" {
@@ -85,7 +86,7 @@ func (p pair) checkKernelCarries(t *testing.T, container string) {
 	}
 	device := p.one.run(t, "ip -j route get "+container+" | jq -r '.[0].dev'")
 	if kind := p.one.run(t, "ip -j -d link show "+device+" | jq -r '.[0].linkinfo.info_kind'"); kind != "wireguard" {
-		t.Fatalf("packets to %s leave through %s, whose kind is %s", container, device, kind)
+		t.Errorf("packets to %s leave through %s, whose kind is %s", container, device, kind)
 	}
 }
 
