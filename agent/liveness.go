@@ -44,7 +44,7 @@ func (t turn) next(want *api.Assignment, l Local, now time.Time) (stop, ask bool
 	switch alone := l.Unanswered.Add(aloneAfter); {
 	case t.reason == "" || l.StopReason != "" || l.Exit != nil:
 		return false, false, time.Time{}
-	case want.Desired == api.DesiredStop:
+	case want.Desired >= api.DesiredStop:
 		return true, false, time.Time{}
 	case now.Before(t.at):
 		return false, false, t.at

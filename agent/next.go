@@ -172,7 +172,7 @@ func decide(want *api.Assignment, l Local, now time.Time) (Action, Local, time.T
 		return restarting(want, l, now)
 	case l.Exit != nil:
 		return ActNone, exited(want, l), now
-	case want.Desired == api.DesiredStop || l.Unwanted || l.StopReason != "":
+	case want.Desired >= api.DesiredStop || l.Unwanted || l.StopReason != "":
 		return stopping(want, l, now)
 	case l.outOfTries():
 		return ActNone, failed(l, now), now
@@ -237,6 +237,8 @@ func exited(want *api.Assignment, l Local) Local {
 		s.StopCause, s.Message = l.StopCause, l.StopReason
 	case l.Exit.Lost:
 		s.State, s.Message = api.StateFailed, "the container disappeared from the engine; its exit code is unknown"
+	case !l.KillAt.IsZero() && want.Desired == api.DesiredKill:
+		s.Message = "killed on request"
 	case !l.KillAt.IsZero():
 		s.Message = fmt.Sprintf("ignored %s for %s and was killed", cmp.Or(want.Spec.StopSignal, "SIGTERM"), want.Spec.Grace)
 	case !l.TermAt.IsZero():

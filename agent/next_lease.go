@@ -47,6 +47,9 @@ func lapsing(want *api.Assignment, l Local, now time.Time) (act Action, next Loc
 
 // killTime returns when a process that has got its stop signal is killed.
 func killTime(want *api.Assignment, l Local) time.Time {
+	if want.Desired == api.DesiredKill {
+		return l.TermAt
+	}
 	at := l.TermAt.Add(want.Spec.Grace)
 	if l.Lease.Until.IsZero() {
 		return at

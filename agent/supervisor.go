@@ -268,8 +268,8 @@ func (f *loopState) announce(addr string) {
 // begin starts an action when none is in progress, and cancels one that is no longer needed.
 func (f *loopState) begin(ctx context.Context, act Action) {
 	switch {
-	case f.acting == ActTerm && act == ActKill && f.local.lapsed(f.now()):
-		f.cancelAction() // its preStop command must not outlast the lease
+	case f.acting == ActTerm && act == ActKill && (f.local.lapsed(f.now()) || f.want.Desired == api.DesiredKill):
+		f.cancelAction() // its preStop command must not outlast the lease, or hold up a kill
 	case f.acting == ActTerm || f.acting == ActKill:
 		// The signal is being sent; let it finish.
 	case f.acting != ActNone && act != f.acting && interrupts(act):

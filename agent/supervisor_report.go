@@ -90,7 +90,7 @@ func (s *supervisor) linesSoFar(a *api.Assignment) []string {
 // mayBeNodeFault reports whether a process that has ended could not be started, or is a build that failed.
 func mayBeNodeFault(want *api.Assignment, l Local) bool {
 	switch {
-	case want.Desired == api.DesiredStop || l.Unwanted || l.Status.NodeFault:
+	case want.Desired >= api.DesiredStop || l.Unwanted || l.Status.NodeFault:
 		return false
 	case l.Exit != nil:
 		return want.Kind == api.KindBuild && l.Exit.Code != 0

@@ -89,7 +89,7 @@ type Failure struct {
 // Receipt is the proof that a deployment did what it reports.
 type Receipt struct {
 	Services []ServiceReceipt `json:"services"`
-	// Verified means that every wanted copy is ready, and that no copy of another release is alive.
+	// Verified means that every wanted copy is ready, and that every copy of another release was told to stop.
 	Verified bool          `json:"verified"`
 	Took     time.Duration `json:"took"`
 	// Rehearsal is the result of the rehearsal; nil if there was none.

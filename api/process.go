@@ -96,9 +96,11 @@ const (
 	DesiredDrain
 	// DesiredStop ends it: SIGTERM, grace, SIGKILL.
 	DesiredStop
+	// DesiredKill ends it without waiting for the rest of its grace period. It needs format 16.
+	DesiredKill
 )
 
-var desiredNames = [...]string{"run", "drain", "stop"}
+var desiredNames = [...]string{"run", "drain", "stop", "kill"}
 
 // String returns the name of d.
 func (d Desired) String() string {
@@ -161,7 +163,7 @@ type Process struct {
 	Reason string `json:"reason,omitempty"`
 	// DrainSince is when Desired became DesiredDrain.
 	DrainSince time.Time `json:"drain_since,omitzero"`
-	// DrainedAt is when Desired became DesiredStop. Forced means that requests were still in flight then.
+	// DrainedAt is when Desired became DesiredStop or DesiredKill. Forced means that requests were still in flight.
 	DrainedAt time.Time `json:"drained_at,omitzero"`
 	Forced    bool      `json:"forced,omitempty"`
 	// Ready means that the process is healthy and that every router that sends it requests has acknowledged it.
@@ -183,6 +185,13 @@ type Process struct {
 
 // Live reports whether the process may still hold its node's resources.
 func (p *Process) Live() bool { return !p.Observed.State.Ended() }
+
+// Leaving reports whether the process is a copy that was taken out of service, and has not ended yet.
+func (p *Process) Leaving() bool { return p.Kind == KindService && p.Desired != DesiredRun && p.Live() }
+
+// Finishing reports whether a leaving copy has no more requests and was told to stop. It may use its grace period to
+// finish its work.
+func (p *Process) Finishing() bool { return p.Leaving() && p.Desired >= DesiredStop }
 
 // RunOf reports whether the process belongs to a run of the timer.
 func (p *Process) RunOf(t TimerName) bool {
@@ -248,7 +257,7 @@ type Hook string
 const (
 	// HookBefore runs when the resources are ready, and before any process of the release starts.
 	HookBefore Hook = "before-promote"
-	// HookAfter runs when the release is active.
+	// HookAfter runs when the release is active, and the copies of other releases have ended.
 	HookAfter Hook = "after-promote"
 )
 

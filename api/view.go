@@ -131,6 +131,8 @@ type ProcessInfo struct {
 	Exit     *int      `json:"exit,omitempty"`
 	// ReleaseNumber is the number of Release: 4 for v4.
 	ReleaseNumber int `json:"release_number,omitempty"`
+	// FinishBy is set for a copy that was told to stop and is finishing its work. It is the end of its grace period.
+	FinishBy time.Time `json:"finish_by,omitzero"`
 	// OOM means that the kernel ended the process because of its memory limit.
 	OOM     bool   `json:"oom,omitempty"`
 	Message string `json:"message,omitempty"`
@@ -269,4 +271,6 @@ type DeploymentUpdate struct {
 	Unmet []UnmetOptions `json:"unmet,omitempty"`
 	// Uncertified has the app's host names that still wait for a trusted certificate, once the release is active.
 	Uncertified []CertificateWait `json:"uncertified,omitempty"`
+	// AfterHook means that the release has a hook that runs once it is active and the old copies have ended.
+	AfterHook bool `json:"after_hook,omitempty"`
 }

@@ -34,6 +34,11 @@ func (c *Client) StopProcess(ctx context.Context, app api.AppName, id api.Proces
 	return done(c.rpc.StopProcess(ctx, &pb.ObjectRequest{App: string(app), Id: string(id), RequestId: requestID()}))
 }
 
+// KillProcess stops a process without waiting for its requests or its grace period, even if it is already stopping.
+func (c *Client) KillProcess(ctx context.Context, app api.AppName, id api.ProcessID) error {
+	return done(c.rpc.KillProcess(ctx, &pb.ObjectRequest{App: string(app), Id: string(id), RequestId: requestID()}))
+}
+
 // Run has the parameters of a one-off.
 type Run struct {
 	Service api.ServiceName

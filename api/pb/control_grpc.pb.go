@@ -172,6 +172,7 @@ const (
 	Control_ListProcesses_FullMethodName              = "/slipway.v1.Control/ListProcesses"
 	Control_GetProcess_FullMethodName                 = "/slipway.v1.Control/GetProcess"
 	Control_StopProcess_FullMethodName                = "/slipway.v1.Control/StopProcess"
+	Control_KillProcess_FullMethodName                = "/slipway.v1.Control/KillProcess"
 	Control_Run_FullMethodName                        = "/slipway.v1.Control/Run"
 	Control_Session_FullMethodName                    = "/slipway.v1.Control/Session"
 	Control_GetWhy_FullMethodName                     = "/slipway.v1.Control/GetWhy"
@@ -436,6 +437,7 @@ type ControlClient interface {
 	ListProcesses(ctx context.Context, in *ListProcessesRequest, opts ...grpc.CallOption) (*Documents, error)
 	GetProcess(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Document, error)
 	StopProcess(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Empty, error)
+	KillProcess(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Empty, error)
 	Run(ctx context.Context, in *RunRequest, opts ...grpc.CallOption) (*Document, error)
 	// Session carries exec, attach, logs and file copies. The client's first frame is an Open.
 	Session(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[Frame, Frame], error)
@@ -2084,6 +2086,16 @@ func (c *controlClient) StopProcess(ctx context.Context, in *ObjectRequest, opts
 	return out, nil
 }
 
+func (c *controlClient) KillProcess(ctx context.Context, in *ObjectRequest, opts ...grpc.CallOption) (*Empty, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Empty)
+	err := c.cc.Invoke(ctx, Control_KillProcess_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *controlClient) Run(ctx context.Context, in *RunRequest, opts ...grpc.CallOption) (*Document, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Document)
@@ -3111,6 +3123,7 @@ type ControlServer interface {
 	ListProcesses(context.Context, *ListProcessesRequest) (*Documents, error)
 	GetProcess(context.Context, *ObjectRequest) (*Document, error)
 	StopProcess(context.Context, *ObjectRequest) (*Empty, error)
+	KillProcess(context.Context, *ObjectRequest) (*Empty, error)
 	Run(context.Context, *RunRequest) (*Document, error)
 	// Session carries exec, attach, logs and file copies. The client's first frame is an Open.
 	Session(grpc.BidiStreamingServer[Frame, Frame]) error
@@ -3682,6 +3695,9 @@ func (UnimplementedControlServer) GetProcess(context.Context, *ObjectRequest) (*
 }
 func (UnimplementedControlServer) StopProcess(context.Context, *ObjectRequest) (*Empty, error) {
 	return nil, status.Error(codes.Unimplemented, "method StopProcess not implemented")
+}
+func (UnimplementedControlServer) KillProcess(context.Context, *ObjectRequest) (*Empty, error) {
+	return nil, status.Error(codes.Unimplemented, "method KillProcess not implemented")
 }
 func (UnimplementedControlServer) Run(context.Context, *RunRequest) (*Document, error) {
 	return nil, status.Error(codes.Unimplemented, "method Run not implemented")
@@ -6510,6 +6526,24 @@ func _Control_StopProcess_Handler(srv interface{}, ctx context.Context, dec func
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Control_KillProcess_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ObjectRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ControlServer).KillProcess(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Control_KillProcess_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ControlServer).KillProcess(ctx, req.(*ObjectRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Control_Run_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(RunRequest)
 	if err := dec(in); err != nil {
@@ -8497,6 +8531,10 @@ var Control_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "StopProcess",
 			Handler:    _Control_StopProcess_Handler,
+		},
+		{
+			MethodName: "KillProcess",
+			Handler:    _Control_KillProcess_Handler,
 		},
 		{
 			MethodName: "Run",

@@ -509,7 +509,7 @@ var approvalExcuses = map[string]string{
 	"it changes how requests reach the running code": "MoveDomain AddDomains RemoveDomains UseCertificate PauseApp " +
 		"ResumeApp",
 	"it starts or stops processes, which gates do not control, and deploys no other release": "Scale Restart Run " +
-		"Session StopProcess SetTimer RunTimer RunJob CancelJob RetryJob",
+		"Session StopProcess KillProcess SetTimer RunTimer RunJob CancelJob RetryJob",
 	"it works on data, which gates do not control": "GiveUpVolume RevertVolume MoveVolume BackUpVolume " +
 		"PruneVolume BackUpApp UpgradeResource ChangePassword BeginRestore CancelOperation CreateBackup " +
 		"TryBackup CreateBaseBackup StartPointRestore",

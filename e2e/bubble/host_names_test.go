@@ -347,7 +347,7 @@ var hostExcuses = map[string]string{
 	"it changes no owner, see TestAnUpgradeChangesNoAddress": `FinishUpgrade`,
 	"it changes an app, but neither its name nor its release": `
 		LockApp MoveApp CloseNetwork PauseApp ResumeApp SetPipeline FreezeApp Scale CreateBaseBackup DisconnectGit
-		PauseGit SetTimer StopProcess RemoveSharedVariable Silence PutChannel RemoveChannel`,
+		PauseGit SetTimer StopProcess KillProcess RemoveSharedVariable Silence PutChannel RemoveChannel`,
 	"it changes the rack's machines or settings, but not its domain": `
 		FreeDisks PutTeam RemoveTeam PutCatalogue PutBackupStore RemoveBackupStore SetRecoveryKey PutAWS RemoveAWS
 		PutGitHost RemoveGitHost PutQueue RemoveQueue RemoveNode SpreadCopies RemoveServer SetEncryption

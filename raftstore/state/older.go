@@ -306,3 +306,9 @@ func (o older) straysStayForADay() bool { return o < FormatV07 }
 
 // The files of a copy on a cordoned node cannot move into a new volume.
 func (o older) cordonsPreventHandovers() bool { return o < FormatV07 }
+
+// The hook after a promotion counts as a user of data even while it waits for old copies to end.
+func (o older) heldHooksUseData() bool { return o < FormatV07 }
+
+// A drain's move keeps new users from its data while a one-off uses it, although that may never end.
+func (o older) drainsClaimBesideOneOffs() bool { return o < FormatV07 }

@@ -118,7 +118,19 @@ func (v *View) ClaimDue(r *api.VolumeRecord) bool {
 		return false
 	}
 	b := v.NoPause(r)
-	return b != nil && (!course.Ready || IsUser(b.Kind))
+	return b != nil && (!course.Ready || v.claims(r, b))
+}
+
+// claims reports whether an operation keeps new users from the data of a record while it waits for a blocker. That is
+// worth it if the present users end by themselves. A drain does not count on that for a one-off, because nobody may be
+// watching either of them.
+func (v *View) claims(r *api.VolumeRecord, b *api.Blocker) bool {
+	if r.Moving() && r.Move.Drain && !v.older().drainsClaimBesideOneOffs() {
+		if oneOff, _ := v.user(r, api.OpRun); oneOff != "" {
+			return false
+		}
+	}
+	return IsUser(b.Kind)
 }
 
 func (cmd ClaimData) apply(c *change) *api.Error {
@@ -129,7 +141,7 @@ func (cmd ClaimData) apply(c *change) *api.Error {
 	b := c.NoPause(&r)
 	amend(openCourse(&r), func(course *api.Course) {
 		course.Ready = true
-		if IsUser(b.Kind) {
+		if c.claims(&r, b) {
 			course.Claimed = c.at
 		}
 	})

@@ -182,7 +182,8 @@ var userWords = map[api.OperationKind]string{
 func (v *View) Borrowers(r *api.VolumeRecord) (all []*api.Process) {
 	for p := range v.ProcessesOfApp(r.App) {
 		kind := operationOf(p)
-		if !p.Live() || !IsUser(kind) || p.Node == "" && kind != api.OpHook {
+		if !p.Live() || !IsUser(kind) || p.Node == "" && kind != api.OpHook ||
+			!v.older().heldHooksUseData() && v.HeldHook(p) != nil {
 			continue
 		}
 		if spec, ok := v.Spec(p.Release, p.Service); ok && borrows(spec, r) {

@@ -76,7 +76,7 @@ var rules = map[api.OperationKind]rule{
 	},
 	api.OpImport:   {refused: slices.Concat(changers, stoppers), waits: append(slices.Clip(holders), api.OpSwitch)},
 	api.OpPassword: {refused: stoppers},
-	api.OpSwitch:   {}, // that of a move waits as the move does; a failover waits for nothing
+	api.OpSwitch:   {}, // that of a move waits only for running hooks; see HooksOn
 	api.OpRestart:  {refused: append([]api.OperationKind{api.OpUpgrade, api.OpImport}, stoppers...)},
 	api.OpClone: {
 		refused: stoppers,

@@ -268,7 +268,7 @@ func (cmd SetDesired) apply(c *change) *api.Error {
 		if next.DrainSince.IsZero() {
 			next.DrainSince = c.at
 		}
-		if m.Desired == api.DesiredStop {
+		if m.Desired >= api.DesiredStop {
 			next.DrainedAt = c.at
 		}
 		c.replaceProcess(p, &next)

@@ -23,6 +23,14 @@ func (v *View) switchTarget(r *api.VolumeRecord, node api.NodeID) (found api.Nod
 	return found
 }
 
+// HooksOn returns the running hooks that use a database. They are all that its move by a switch waits for, because a hook
+// is never repeated. Other clients lose their connections, as in any failover.
+func (v *View) HooksOn(r *api.VolumeRecord) []*api.Process {
+	return slices.DeleteFunc(v.Borrowers(r), func(p *api.Process) bool {
+		return p.Node == "" || operationOf(p) != api.OpHook
+	})
+}
+
 // standbyOn returns the generation of the standby on a node, and adds one if there is none.
 func (c *change) standbyOn(r *api.VolumeRecord, node api.NodeID, suffix string) (api.Generation, *api.Error) {
 	if !HasCopyOn(r, node) {

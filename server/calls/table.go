@@ -244,7 +244,8 @@ var (
 	GetProcess    = one[pb.ObjectRequest, api.ProcessInfo]("GetProcess", read, reads)
 	StopProcess   = done[pb.ObjectRequest]("StopProcess", deploy,
 		none("it must always work, because it is how a user ends what an operation waits for"))
-	Run = one[pb.RunRequest, api.ProcessInfo]("Run", deploy, begins(api.OpRun))
+	KillProcess = done[pb.ObjectRequest]("KillProcess", deploy, none("it is a stop without a grace period"))
+	Run         = one[pb.RunRequest, api.ProcessInfo]("Run", deploy, begins(api.OpRun))
 	// Other sessions than imports last only as long as their client, and the rack cannot see what that client does.
 	Session = talk("Session", session, begins(api.OpImport, api.OpDeployment))
 )

@@ -170,6 +170,7 @@ func (s *Server) Handlers() []calls.Handler {
 		calls.ListProcesses.Handle(s.ListProcesses),
 		calls.GetProcess.Handle(s.GetProcess),
 		calls.StopProcess.Handle(s.StopProcess),
+		calls.KillProcess.Handle(s.KillProcess),
 		calls.Run.Handle(s.Run),
 		calls.Session.Handle(s.Session),
 

@@ -82,7 +82,7 @@ func sharedParameters(c *calls.Call) (all []parameter) {
 	if c.Method().Input().Fields().ByName(requestID) != nil || c == calls.Session.Call {
 		names = append(names, "Key")
 	}
-	stopsCopies := []string{"Scale", "Restart", "StopProcess", "StopApp", "RenameApp", "MoveVolume", "BeginRestore",
+	stopsCopies := []string{"Scale", "Restart", "StopProcess", "KillProcess", "StopApp", "RenameApp", "MoveVolume", "BeginRestore",
 		"ChangePassword"}
 	if slices.Contains(c.Effect.Begins, api.OpDeployment) || slices.Contains(stopsCopies, string(c.Method().Name())) {
 		names = append(names, "PlanConsent")

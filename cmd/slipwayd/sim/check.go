@@ -57,7 +57,7 @@ func (w *World) checkRoutes(v *state.View, c state.Command) {
 	for _, r := range set.Routes {
 		for _, t := range r.Targets {
 			p, ok := v.Process(t.Process)
-			if !ok || p.Desired == api.DesiredStop || p.Observed.Health != api.HealthHealthy {
+			if !ok || p.Desired >= api.DesiredStop || p.Observed.Health != api.HealthHealthy {
 				w.fail("route %s leads to process %s, which is not healthy or is to stop", r.Key, t.Process)
 			}
 		}
