@@ -123,6 +123,18 @@ type pass struct {
 	// lastSpec is from lastRelease. Most processes have the same as the one before them.
 	lastRelease api.ReleaseID
 	lastSpec    *api.ServiceSpec
+	// watches has the results of steps.Watched, which are the same for all copies with one spec.
+	watches map[*api.ServiceSpec]time.Duration
+}
+
+func (p *pass) watched(q *api.Process, spec *api.ServiceSpec) time.Duration {
+	if _, known := p.watches[spec]; !known {
+		if p.watches == nil {
+			p.watches = map[*api.ServiceSpec]time.Duration{}
+		}
+		p.watches[spec] = steps.Watched(p.v, q, spec)
+	}
+	return p.watches[spec]
 }
 
 // spec returns the service of a process, as its release describes it.
@@ -163,7 +175,7 @@ func (p *pass) isReady(q *api.Process) bool {
 		return true
 	}
 	spec, ok := p.spec(q)
-	if ok && q.ReadyAt.IsZero() && spec.Watched() > 0 {
+	if ok && q.ReadyAt.IsZero() && spec.Watched() > 0 && p.watched(q, spec) > 0 {
 		// Without a check, the only proof that it works is that it keeps running. The node's clock may be behind, and a new
 		// leader may not have heard of its end yet.
 		if at := p.in.Since(q.Observed.Started, q.Created).Add(spec.Watched()); p.in.Now.Before(at) {
