@@ -98,6 +98,7 @@ var ofApp = []func(*search, *api.App){
 	(*search).oversizedVolumes,
 	(*search).volumes,
 	(*search).stuckVolumes,
+	(*search).stuckCopies,
 	(*search).seen,
 	(*search).protections,
 	(*search).standbys,

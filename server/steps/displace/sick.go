@@ -43,6 +43,5 @@ func (p *pass) isStuck(q *api.Process) bool {
 	if q.Kind == api.KindBuild {
 		return true
 	}
-	spec, ok := p.v.Spec(q.Release, q.Service)
-	return ok && q.Desired == api.DesiredStop && p.v.Movable(q) && p.reached(q.DrainedAt.Add(spec.Grace+stopSlack))
+	return q.Finishing() && p.v.Movable(q) && p.reached(p.v.EndsBy(q).Add(stopSlack))
 }

@@ -1,12 +1,9 @@
 package displace
 
 import (
-	"slices"
 	"time"
 
 	"slipway/api"
-	"slipway/internal/lease"
-	"slipway/raftstore/state"
 	"slipway/server/steps"
 	"slipway/server/steps/liveness"
 )
@@ -42,10 +39,14 @@ func (p *pass) overdue(n *api.Node) bool {
 	return ok && p.reached(steps.Later(at, p.in.Past(n.Outage.Since).Add(patience)))
 }
 
-// silentFor reports whether this leader has not heard a node for some time. It does not count the time of an earlier
-// leader, whose clock may differ.
+// silentFor reports whether this leader has not heard a node for some time.
 func (p *pass) silentFor(n *api.Node, d time.Duration) bool {
-	return p.reached(steps.Later(p.in.Listening(), p.in.Past(n.Outage.Since)).Add(d))
+	return p.reached(silentSince(p.in, n).Add(d))
+}
+
+// silentSince does not count the time of an earlier leader, whose clock may differ.
+func silentSince(in steps.Input, n *api.Node) time.Time {
+	return steps.Later(in.Listening(), in.Past(n.Outage.Since))
 }
 
 // isLost reports whether to give up a process of a silent node now.
@@ -58,7 +59,7 @@ func (p *pass) isLost(n *api.Node, q *api.Process) bool {
 		return false // its agent may have no leases, and cannot be told to stop the process when it returns
 	case p.v.Exclusive(q):
 		return p.leaseEnded(n, q)
-	case q.Desired == api.DesiredStop, q.Desired == api.DesiredDrain && down:
+	case q.Desired >= api.DesiredStop, q.Desired == api.DesiredDrain && down:
 		return down || p.overdue(n) || p.silentFor(n, liveness.HoldMax)
 	case q.Kind == api.KindService:
 		return (down || p.overdue(n)) && p.mayFailOver(q)
@@ -89,25 +90,4 @@ func (p *pass) longerPatience(q *api.Process, down bool) time.Duration {
 		return liveness.HoldMax
 	}
 	return reachedPatience
-}
-
-// leaseEnded reports whether an exclusive process has certainly ended. One without a lease never does, so it is given
-// up only if its app is deleted.
-func (p *pass) leaseEnded(n *api.Node, q *api.Process) bool {
-	if a, ok := p.v.App(q.App); ok && !a.Deleting && slices.Contains(n.Outage.Unleased, q.ID) {
-		return false
-	}
-	if !p.v.Rack().LeasesExtended.IsZero() {
-		return false
-	}
-	return p.silentFor(n, lease.Wait)
-}
-
-// endLeaseExtension records that no node can hold an extended lease any more. The time for which the server was away
-// does not count, because its clock may have been set in the meantime.
-func (p *pass) endLeaseExtension() {
-	since := p.v.Rack().LeasesExtended
-	if !since.IsZero() && p.reached(p.in.Since(p.in.Past(since)).Add(lease.ExtendedWait)) {
-		p.cmds = append(p.cmds, state.EndLeaseExtension{Since: since})
-	}
 }

@@ -115,7 +115,7 @@ func (g *Gate) spares(q *api.Process, waits Wait) bool {
 	case ForTurn:
 		return g.hasTurn(s, q)
 	case ForSuccessor:
-		return s.of(q.Release).hasSuccessor()
+		return g.yieldsSlot(q) || s.of(q.Release).hasSuccessor()
 	}
 	return s.ready == s.live && s.ready >= s.target
 }
@@ -138,6 +138,15 @@ func (g *Gate) keepsMinimum(s *service, q *api.Process) bool {
 func interchangeable(v *state.View, q *api.Process) bool {
 	spec, ok := v.Spec(q.Release, q.Service)
 	return ok && !spec.Singleton && !spec.Agent && !spec.Stateful()
+}
+
+// yieldsSlot reports whether a copy on a draining node has a ready successor in its own slot. It does not stand in for
+// other copies that are missing, because the drain would then wait for them.
+func (g *Gate) yieldsSlot(q *api.Process) bool {
+	n, known := g.v.Node(q.Node)
+	successor, placed := g.v.SlotHolder(q)
+	return known && n.Draining && !g.v.Silent(q) &&
+		placed && successor.ID != q.ID && successor.Ready && !g.v.Silent(successor) && !g.stopped[successor.ID]
 }
 
 // hasSuccessor reports whether a displaced copy is no longer needed. Displaced copies stand in for the ready copies

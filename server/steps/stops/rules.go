@@ -12,7 +12,8 @@ const (
 	ForMinimum
 	// ForTurn waits until few copies of the service are being replaced.
 	ForTurn
-	// ForSuccessor waits until the service has all its copies without this one.
+	// ForSuccessor waits until the service has all its copies without this one. On a draining node, it is enough that
+	// the copy's own successor is ready.
 	ForSuccessor
 	// ForCalm waits until all copies of the service are ready, and none is being replaced.
 	ForCalm
