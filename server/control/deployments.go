@@ -114,6 +114,7 @@ func (s *Server) deploymentUpdate(v *state.View, d *api.Deployment) (api.Deploym
 			info.Waiting = ingress.AwaitedRouter(v, a.Name, &release.Services[i])
 		}
 		update.Services = append(update.Services, info)
+		update.AfterHook = update.AfterHook || slices.Contains(release.Services[i].Hooks, api.HookAfter)
 	}
 	for p := range v.ProcessesOfApp(a.Name) {
 		hook := p.Run != nil && p.Run.Deployment == d.ID && p.Run.Hook != ""

@@ -38,6 +38,24 @@ func WaitsFor(v *state.View, a *api.App, release api.ReleaseID, spec *api.Servic
 	return ""
 }
 
+// AwaitedCopy says which old copy keeps the migration of a service from starting; "" for none.
+func AwaitedCopy(v *state.View, a *api.App, release api.ReleaseID, spec *api.ServiceSpec) string {
+	hook, d := api.HookBefore, deploying(v, a, release)
+	if spec.Once {
+		hook = api.HookOnce
+	}
+	if d == nil || !spec.Once && (d.Hooked || !slices.Contains(spec.Hooks, hook)) {
+		return ""
+	}
+	if _, ran := v.HookRun(d.ID, api.ServiceKey{App: a.Name, Service: spec.Name}, hook); ran {
+		return ""
+	}
+	if b := v.HeldMigration(d); b != nil {
+		return "its migration could break older code, and " + b.Text
+	}
+	return ""
+}
+
 // deploying returns the deployment that moves an app forward to a release; nil for none.
 func deploying(v *state.View, a *api.App, release api.ReleaseID) *api.Deployment {
 	if d, ok := v.Deployment(a.Deployment); ok && d.Status == api.DeployRunning && d.Release == release {

@@ -138,13 +138,21 @@ func (l *Loader) Networks(whose string, n *tree.Node, key string) (cidrs []strin
 }
 
 // deployment reads the limits of a rollout. Agents and singletons stop before their replacement starts. So do copies
-// that hold ports of their nodes, because a new copy may find no node where those ports are free.
+// that hold ports of their nodes, because a new copy may find no node where those ports are free. So that a bad release
+// cannot stop a whole cluster, stateful copies are replaced one at a time, and agents a quarter at a time.
 func (l *Loader) deployment(spec *api.ServiceSpec, n *tree.Node) {
 	low, high := 50, 200
+	stateful := n.Get("stateful").Flag(false)
 	switch {
-	case spec.Agent || spec.Singleton || fixedPorts(spec) && spec.Scale.Count == 1:
+	case spec.Singleton:
 		low, high = 0, 100
-	case fixedPorts(spec) || n.Get("stateful").Flag(false):
+	case spec.Agent:
+		low, high = 75, 100
+	case stateful:
+		low, high = 100, 100 // one copy may always be missing
+	case fixedPorts(spec) && spec.Scale.Count == 1:
+		low, high = 0, 100
+	case fixedPorts(spec):
 		high = 100
 	}
 	minimum, maximum := n.Get("deployment", "minimum"), n.Get("deployment", "maximum")
@@ -152,7 +160,7 @@ func (l *Loader) deployment(spec *api.ServiceSpec, n *tree.Node) {
 	if l.Dialect == grammar.V2 {
 		l.clampDeployment(spec, minimum.Or(maximum))
 	}
-	if spec.Maximum > 100 && n.Get("stateful").Flag(false) {
+	if spec.Maximum > 100 && stateful {
 		l.Warn(maximum, "service %s: deployment maximum is read as 100, a new copy needs the volume of the old one",
 			spec.Name)
 		spec.Maximum = 100
@@ -169,7 +177,7 @@ func (l *Loader) deployment(spec *api.ServiceSpec, n *tree.Node) {
 	case spec.Maximum > 200:
 		l.Problem(maximum, "service %s deployment maximum can not be greater than 200", spec.Name)
 	}
-	if spec.Minimum == 100 && spec.Maximum == 100 {
+	if spec.Minimum == 100 && spec.Maximum == 100 && !stateful && !spec.Agent {
 		l.Problem(maximum.Or(minimum),
 			"service %s deployment minimum and maximum are both 100: no copy could ever be replaced", spec.Name).
 			Hint("lower the minimum or raise the maximum")

@@ -172,7 +172,11 @@ func ofMove(v *state.View, r *api.VolumeRecord) api.Operation {
 		op.Step, op.Doing = 3, "copying the rest; the service is stopped"
 	case m.Status == api.MoveRequested:
 		op.Step, op.Doing = 1, "waiting for its turn"
-	case state.CourseOf(r).Ready:
+	case m.Switch && len(v.HooksOn(r)) > 0:
+		hook := v.HooksOn(r)[0].ID
+		op.Step, op.Doing = 2, "switching to a standby"
+		b = &api.Blocker{Kind: api.OpHook, ID: api.OperationID(hook), Text: fmt.Sprintf("hook %s has not ended", hook)}
+	case state.CourseOf(r).Ready && !m.Switch:
 		op.Step, op.Doing, b = 2, "stopping the service", v.NoPause(r)
 	default:
 		op.Step, op.Doing = 1, "copying while the service runs"

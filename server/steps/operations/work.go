@@ -7,6 +7,7 @@ import (
 
 	"slipway/api"
 	"slipway/raftstore/state"
+	"slipway/server/steps"
 )
 
 // ofDeployment describes a deployment, which may be a stop.
@@ -77,9 +78,13 @@ func heldDeployment(v *state.View, d *api.Deployment) *api.Blocker {
 			return cmp.Or(v.HeldProcess(p), waitsFor(fmt.Sprintf("hook %s: %s", p.ID, p.Waiting)))
 		}
 	}
+	a, _ := v.App(d.App)
 	for s := range v.Services(d.App) {
 		if b := heldService(v, s.Key); b != nil {
 			return b
+		}
+		if spec, ok := v.Spec(d.Release, s.Key.Service); ok && steps.AwaitedCopy(v, a, d.Release, spec) != "" {
+			return v.HeldMigration(d)
 		}
 	}
 	return nil

@@ -24,8 +24,8 @@ func (p *pass) deadline(release api.ReleaseID, progress time.Time) (at time.Time
 	return at, limit
 }
 
-// serviceDeadline is deadline for one service; zero if that has its copies, or waits for others. The time that old
-// copies take to end, and that for which a new one is watched, do not count towards its own limit.
+// serviceDeadline is deadline for one service; zero if that has its copies, or waits for others. The time for which a
+// new copy is watched does not count towards its own limit.
 func (p *pass) serviceDeadline(
 	release api.ReleaseID, spec *api.ServiceSpec, since time.Time,
 ) (at time.Time, limit time.Duration) {
@@ -34,18 +34,11 @@ func (p *pass) serviceDeadline(
 		return at, 0
 	}
 	of := p.sourceRelease(spec.Name, release)
-	t := p.tally(svc, of)
 	switch {
-	case t.ready >= p.scale(svc, spec) || p.awaits(svc, spec, release, of):
+	case p.tally(svc, of).ready >= p.scale(svc, spec) || p.awaits(svc, spec, release, of):
 		return at, 0
-	case spec.ProgressDeadline == 0 || t.leaving > 0:
-		limit = max(progressDeadline, spec.ProgressDeadline)
-		return p.in.Since(since).Add(limit), limit
-	}
-	for q := range p.v.ProcessesOf(svc.Key) {
-		if q.Kind == api.KindService && q.Desired != api.DesiredRun && q.Observed.Finished.After(since) {
-			since = q.Observed.Finished
-		}
+	case spec.ProgressDeadline == 0:
+		return p.in.Since(since).Add(progressDeadline), progressDeadline
 	}
 	return p.in.Since(since).Add(spec.ProgressDeadline + spec.Watched()), spec.ProgressDeadline
 }

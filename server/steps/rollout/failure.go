@@ -189,21 +189,11 @@ const elsewhereMin = time.Minute
 // a release that has worked before, or a rollback to one that starts slowly could never succeed.
 func (p *pass) bootPatience(q *api.Process, spec *api.ServiceSpec) time.Duration {
 	if spec.ProgressDeadline == 0 && spec.Resource == "" && listensElsewhere(&q.Observed, spec) {
-		if took, ok := p.stoppedFor(q); ok && !p.hasWorkedBefore(q) {
+		if took, ok := p.stoppedFor(q); ok && !steps.DeployedBefore(p.v, q) {
 			return min(bootMax, elsewhereMin+2*took.Round(time.Second))
 		}
 	}
 	return max(bootMax, spec.ProgressDeadline)
-}
-
-// hasWorkedBefore reports whether a deployment has succeeded with copies like this one.
-func (p *pass) hasWorkedBefore(q *api.Process) bool {
-	for d := range p.v.Deployments(q.App) {
-		if d.Status == api.DeploySucceeded && p.v.SameProcesses(d.Release, q.Release, q.Service) {
-			return true
-		}
-	}
-	return false
 }
 
 // listensElsewhere reports whether a copy has opened sockets, but not the one that its health check needs.

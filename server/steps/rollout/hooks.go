@@ -35,6 +35,8 @@ func (p *pass) runBeforeHooks(d *api.Deployment) (running bool, failure *api.Fai
 			return false, nil
 		case !ran && p.hookRuns(): // of a deployment that this one replaced
 			return true, nil
+		case !ran && p.v.HeldMigration(d) != nil:
+			return true, nil
 		case !ran && p.awaitsMarks(d):
 			return true, nil
 		case !ran && !p.vacate(spec, d.Release):
@@ -63,8 +65,15 @@ func (p *pass) runBeforeHooks(d *api.Deployment) (running bool, failure *api.Fai
 	return false, nil
 }
 
-// runAfterHooks runs the hooks that come after a deployment. If one fails, the release stays in force.
+// runAfterHooks runs the hooks that come after a deployment; see state.View.HeldHook for when they start. If one fails,
+// the release stays in force. Those of an earlier release that have not started never will.
 func (p *pass) runAfterHooks(d *api.Deployment) {
+	for q := range p.v.ProcessesOfApp(p.app.Name) {
+		if q.Live() && q.Node == "" && q.Run != nil && q.Run.Hook == api.HookAfter {
+			p.cmds = append(p.cmds,
+				state.StopProcess{Process: q.ID, Cause: api.StopObsolete, Reason: "its release is no longer live"})
+		}
+	}
 	r, ok := p.v.Release(d.Release)
 	if !ok {
 		return

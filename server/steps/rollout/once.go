@@ -37,6 +37,8 @@ func (p *pass) runOnce(d *api.Deployment) (s onceStatus) {
 			s.running, s.failure = true, cmp.Or(s.failure, p.onceFailure(q, spec))
 		case p.onceRuns(key): // of a deployment that this one replaced
 			s.running = true
+		case p.v.HeldMigration(d) != nil:
+			s.running = true
 		case !p.waits(spec, d.Release) && p.vacate(spec, d.Release):
 			p.runHook(d, spec, api.HookOnce)
 			s.running = true

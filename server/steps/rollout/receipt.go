@@ -107,7 +107,7 @@ func (p *pass) noteSeen(s *api.ServiceReceipt, d *api.Deployment, spec *api.Serv
 		if seen == nil || len(s.Warnings) >= most {
 			continue
 		}
-		if q.Live() {
+		if q.Live() && q.Desired == api.DesiredRun {
 			for _, text := range append([]string{p.portWarning(d, spec, seen)}, seen.Conflicts...) {
 				if text != "" && !slices.Contains(s.Warnings, text) {
 					s.Warnings = append(s.Warnings, text)
@@ -116,7 +116,7 @@ func (p *pass) noteSeen(s *api.ServiceReceipt, d *api.Deployment, spec *api.Serv
 			if seen.NotHTTP && spec.Routed() {
 				s.NotHTTP = spec.Port.Number
 			}
-		} else if len(seen.Strays) > 0 && !q.DrainSince.Before(d.Created) {
+		} else if !q.Live() && len(seen.Strays) > 0 && !q.DrainSince.Before(d.Created) {
 			s.Warnings = append(s.Warnings, steps.StrayWarning(p.v, q, spec, steps.HoldsManifest(p.v, d.Release)))
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"slipway/api"
+	"slipway/raftstore/state"
 )
 
 // oldCopies returns what is wanted of the releases that a service leaves, at most needed copies in all. Working copies
@@ -25,6 +26,27 @@ func (p *pass) oldCopies(svc *api.Service, release api.ReleaseID, t tally, b bou
 		old[i].Count = min(old[i].Count+needed, limit)
 	}
 	return slices.DeleteFunc(old, func(w api.Want) bool { return w.Count == 0 })
+}
+
+// stopUnreadyFirst chooses which copies of a stateful service stop when fewer of its old releases are wanted. The
+// scheduler would take the last ones, and so cost a cluster a second member if an earlier one is down.
+func (p *pass) stopUnreadyFirst(svc *api.Service, before, after []api.Want) {
+	for _, w := range before {
+		running := slices.DeleteFunc(slices.Collect(p.v.LiveOf(svc.Key)), func(q *api.Process) bool {
+			return q.Release != w.Release || !q.HoldsSlot()
+		})
+		surplus := len(running)
+		if i := slices.IndexFunc(after, func(kept api.Want) bool { return kept.Release == w.Release }); i >= 0 {
+			surplus -= after[i].Count
+		}
+		for _, q := range running {
+			if surplus > 0 && !q.Ready {
+				surplus--
+				p.stops = append(p.stops,
+					state.StopProcess{Process: q.ID, Cause: api.StopDeployment, Reason: "it is not ready, so it is replaced first"})
+			}
+		}
+	}
 }
 
 // serving returns the index in t.others of the release that clients depend on, and the spec with its scale. The spec

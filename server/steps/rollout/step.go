@@ -151,7 +151,7 @@ func (p *pass) forward(d api.Deployment) {
 	}
 }
 
-// progress records when a copy last became ready, and fails a deployment without progress.
+// progress records when a copy last became ready or an old one ended, and fails a deployment without progress.
 func (p *pass) progress(d api.Deployment) {
 	newest, creates := p.managed(d.Release)
 	if creates {
@@ -164,12 +164,12 @@ func (p *pass) progress(d api.Deployment) {
 		if q.Ready && q.ReadyAt.After(newest) && p.uses(d.Release, q) {
 			newest = q.ReadyAt
 		}
-		if isOnce(q) && q.Observed.Finished.After(newest) {
-			newest = q.Observed.Finished
+		if finished := p.in.Past(q.Observed.Finished); (isOnce(q) || wasStopped(q)) && finished.After(newest) {
+			newest = finished
 		}
 	}
 	deadline, limit := p.deadline(d.Release, newest)
-	if !p.in.Now.Before(deadline) {
+	if deadline = steps.Later(deadline, p.oldCopiesDue(&d, limit)); !p.in.Now.Before(deadline) {
 		p.fail(d, p.stalled(&d, limit))
 		return
 	}
@@ -223,7 +223,7 @@ func (p *pass) update(d api.Deployment) {
 }
 
 // move sets what is wanted of every service so that release comes into force. It reports whether that is done for all
-// of them: every copy is ready, and nothing else is wanted.
+// of them: every copy is ready, and all others are leaving.
 func (p *pass) move(release api.ReleaseID) (there bool) {
 	there = true
 	p.vacateFor(release)
@@ -268,26 +268,6 @@ func (p *pass) services(release api.ReleaseID) []api.ServiceName {
 	}
 	slices.Sort(names)
 	return names
-}
-
-// settled reports whether the only live copies left are those that a release uses, or that other work needs.
-func (p *pass) settled(release api.ReleaseID) bool {
-	for q := range p.v.ProcessesOfApp(p.app.Name) {
-		if q.Live() && q.Kind == api.KindService && !p.uses(release, q) && !p.stillUsed(q.Service, release) {
-			return false
-		}
-	}
-	return true
-}
-
-// gone reports whether no live copy of a release is left, except those that other uses too.
-func (p *pass) gone(release, other api.ReleaseID) bool {
-	for q := range p.v.ProcessesOfApp(p.app.Name) {
-		if q.Live() && q.Kind == api.KindService && q.Release == release && !p.uses(other, q) {
-			return false
-		}
-	}
-	return true
 }
 
 // unready returns the processes that a release uses, oldest first, without those that are ready.

@@ -105,7 +105,7 @@ func (p *pass) tally(svc *api.Service, release api.ReleaseID) (t tally) {
 }
 
 // want returns what should be alive of a service on its way to a release, and whether that is so already: every copy
-// is ready, and nothing else is alive. A change of the scale works the same way, because a release in force is on its
+// is ready, and all others are leaving. A change of the scale works the same way, because a release in force is on its
 // way to itself. Copies from before a requested restart count as old. They are stopped one by one,
 // because they belong to the release that Want names.
 func (p *pass) want(svc *api.Service, release api.ReleaseID) ([]api.Want, bool) {
@@ -142,9 +142,15 @@ func (p *pass) want(svc *api.Service, release api.ReleaseID) ([]api.Want, bool) 
 		b.Allowance = stops.InTurn(n)
 	}
 	b.Missing = p.allowedMissing(svc, of, t, b)
+	if spec.Agent && len(t.others) > 0 && t.ready == 0 {
+		b.Missing = min(b.Missing, 1) // one node proves the release
+	}
 	_, wantOld := b.next(t.fresh, t.ready, t.old-t.leaving, t.leaving)
 	old := p.oldCopies(svc, of, t, b, wantOld)
 	wantOld -= total(old)
+	if spec.Stateful() {
+		p.stopUnreadyFirst(svc, t.others, old)
+	}
 	// An old copy that is about to start counts towards the maximum too.
 	wantNew, _ := b.next(t.fresh, t.ready, max(t.old-t.leaving, total(old)), t.leaving)
 	keep := min(wantOld, t.staleWorking)
@@ -155,13 +161,14 @@ func (p *pass) want(svc *api.Service, release api.ReleaseID) ([]api.Want, bool) 
 	if wantNew+keep > 0 {
 		want = []api.Want{{Release: of, Count: wantNew + keep}}
 	}
-	return append(want, old...), t.ready+t.keptUnready >= n && t.fresh <= n && t.old == 0 && len(t.others) == 0
+	return append(want, old...), t.ready+t.keptUnready >= n && t.fresh <= n && t.old == t.leaving && len(t.others) == 0
 }
 
 // hasUsers reports whether a process of the app may still use its resources. These stop last.
 func (p *pass) hasUsers() bool {
 	for q := range p.v.ProcessesOfApp(p.app.Name) {
-		if spec, ok := p.v.Spec(q.Release, q.Service); ok && q.Live() && q.Kind != api.KindBuild && spec.Resource == "" {
+		if spec, ok := p.v.Spec(q.Release, q.Service); ok && q.Live() && q.Kind != api.KindBuild && spec.Resource == "" &&
+			p.v.HeldHook(q) == nil {
 			return true
 		}
 	}
@@ -284,7 +291,7 @@ func (p *pass) retire(svc *api.Service, release api.ReleaseID) []api.Want {
 			return p.rescaled(svc, nil)
 		}
 		t := p.tally(s, p.sourceRelease(s.Key.Service, release))
-		if t.ready < p.scale(s, &r.Services[i]) || len(t.others) > 0 || resource && t.old > 0 {
+		if t.ready < p.scale(s, &r.Services[i]) || len(t.others) > 0 || resource && t.old > t.leaving {
 			return p.rescaled(svc, nil)
 		}
 	}

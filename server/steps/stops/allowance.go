@@ -24,7 +24,8 @@ func AllowanceOf(spec *api.ServiceSpec, n int) Allowance {
 	switch {
 	case spec.Alone(n):
 		return InTurn(n)
-	case spec.Stateful(), spec.Agent && spec.GuardsVolume(): // a new copy needs the volume of an old one
+	case spec.Stateful(), spec.Agent && (spec.GuardsVolume() || spec.Maximum <= 100):
+		// A new copy needs the volume of an old one, or its node.
 		a.Surge, a.Missing = 0, max(1, a.Missing)
 	}
 	return a
