@@ -148,7 +148,7 @@ func (p *pass) fit() (all []*api.Standby) {
 }
 
 // surplus returns a standby that is not needed; nil for none. It stays until those that replace it count. One on a node
-// that is away stays if no other node can take its place, because it may come back.
+// that is away or drains stays if no other node can take its place, because it may come back.
 func (p *pass) surplus() *api.Standby {
 	if p.wanted == 0 || p.r.Moving() {
 		return nil
@@ -162,8 +162,7 @@ func (p *pass) surplus() *api.Standby {
 	replaced := counted >= p.wanted-1
 	for i := range p.r.Standbys {
 		s := &p.r.Standbys[i]
-		n, known := p.v.Node(s.Node)
-		if p.unfit(s) != "" && (replaced || !known || n.Draining && counted == len(fit) && p.home() == nil) {
+		if _, known := p.v.Node(s.Node); p.unfit(s) != "" && (replaced || !known) {
 			return s
 		}
 	}
@@ -203,6 +202,32 @@ func (p *pass) drop() state.Command {
 		return nil
 	}
 	return state.DropStandby{Database: p.db, Standby: s.Number, Reason: reason}
+}
+
+// parks reports whether a standby stops for the drain of its node, and keeps its data. That is so if it has nowhere to
+// go, once the other standbys count.
+func (p *pass) parks(s *api.Standby) bool {
+	n, known := p.v.Node(s.Node)
+	return known && n.Draining && p.wanted > 0 && !p.r.Moving() && p.home() == nil &&
+		!slices.ContainsFunc(p.fit(), func(other *api.Standby) bool { return other.Status != api.StandbySync })
+}
+
+// park stops such a standby after it has left. It catches up when its node takes processes again.
+func (p *pass) park() state.Command {
+	if _, serves := p.v.Serving(p.r); !serves || !p.fresh() {
+		return nil
+	}
+	for i := range p.r.Standbys {
+		s := &p.r.Standbys[i]
+		switch q, _ := p.v.StandbyProcess(s); {
+		case !p.parks(s):
+		case s.Status == api.StandbySync:
+			return state.SetStandby{Database: p.db, Standby: s.Number, Status: api.StandbyLeaving, Reason: p.unfit(s)}
+		case !s.Counts() && q != nil && q.Live() && q.Desired == api.DesiredRun:
+			return state.StopProcess{Process: q.ID, Cause: api.StopStandby, Reason: p.unfit(s)}
+		}
+	}
+	return nil
 }
 
 // add gives a database a standby that it lacks.

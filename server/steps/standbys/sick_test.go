@@ -16,15 +16,20 @@ import (
 func (r *restored) examined(write, finding Answer) *api.Replication {
 	polled := Answer{Obeys: true, Senders: []Sender{{Standby: 2, Sync: true}, {Standby: 3, Sync: true}}}
 	for end := r.Now.Add(time.Minute); r.Now.Before(end) && !r.record().Switching(); r.Now = r.Now.Add(100 * time.Millisecond) {
-		next := r.watch.Step(r.View(), r.record(), steps.Input{Now: r.Now, IDs: api.NewIDs(r.View().Index()), Leader: noon})
-		if next.Command != nil {
-			r.Must(next.Command)
-		}
-		for _, o := range next.Orders {
-			r.watch.Answered(o, map[Kind]Answer{Poll: polled, Write: write, Examine: finding}[o.Kind], r.Now)
-		}
+		r.answerStep(map[Kind]Answer{Poll: polled, Write: write, Examine: finding})
 	}
 	return r.record().Replication
+}
+
+// answerStep takes one step, and answers its orders.
+func (r *restored) answerStep(answers map[Kind]Answer) {
+	next := r.watch.Step(r.View(), r.record(), steps.Input{Now: r.Now, IDs: api.NewIDs(r.View().Index()), Leader: noon})
+	if next.Command != nil {
+		r.Must(next.Command)
+	}
+	for _, o := range next.Orders {
+		r.watch.Answered(o, answers[o.Kind], r.Now)
+	}
 }
 
 func TestWhenASickPrimaryIsReplaced(t *testing.T) {
@@ -133,5 +138,33 @@ func TestForceIsAdvisedOnlyBeforeTheFailover(t *testing.T) {
 	r.Must(state.ForceFailover{Database: r.database()})
 	if got := advice(); got != "" {
 		t.Errorf("during the failover, the advice is %q", got)
+	}
+}
+
+// TestAPrimaryThatStillCommitsGetsAMinute, unless its commits end sooner or its disk is full.
+func TestAPrimaryThatStillCommitsGetsAMinute(t *testing.T) {
+	for name, c := range map[string]struct {
+		fault                Fault
+		commitsFor, replaced time.Duration
+	}{
+		"it commits nothing":    {Silent, 0, sickMax},
+		"it keeps committing":   {Silent, time.Hour, committingMax},
+		"its commits end":       {Silent, 20 * time.Second, 20*time.Second + sickMax},
+		"its disk is full, too": {Unwritable, time.Hour, sickMax},
+	} {
+		r := newRestored(t)
+		began := r.Now
+		for ; !r.record().Switching() && r.Now.Sub(began) < 2*time.Minute; r.Now = r.Now.Add(100 * time.Millisecond) {
+			at := Position(1 + min(r.Now.Sub(began), c.commitsFor))
+			r.answerStep(map[Kind]Answer{
+				Poll: {Obeys: true, Position: at, Senders: []Sender{
+					{Standby: 2, Sync: true, Flushed: at, Replayed: at}, {Standby: 3, Sync: true, Flushed: at, Replayed: at},
+				}},
+				Write: {Problem: "no answer"}, Examine: {Fault: c.fault},
+			})
+		}
+		if took := r.Now.Sub(began); (took - c.replaced).Abs() > 2*time.Second {
+			t.Errorf("%s: the primary is replaced after %s, want %s", name, took, c.replaced)
+		}
 	}
 }

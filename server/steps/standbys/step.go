@@ -62,7 +62,7 @@ func (w *Watch) Step(v *state.View, r *api.VolumeRecord, in steps.Input) Decisio
 	w.begin(v, p.x, in.Now)
 	rules := []func() state.Command{
 		p.recall, p.adopt, p.doubt, p.failOver, p.tend, p.bind, p.confirm, p.leave, p.enter, p.giveUpMove, p.start, p.rest,
-		p.repair, p.drop, p.add, p.renew, p.plan, p.note,
+		p.repair, p.drop, p.park, p.add, p.renew, p.plan, p.note,
 	}
 	if r.Switching() {
 		rules = []func() state.Command{p.recall, p.doubt, p.promote, p.abort, p.giveUpMove, p.start}

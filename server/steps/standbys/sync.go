@@ -103,8 +103,8 @@ func (p *pass) enter() state.Command {
 		case up && s.Joining():
 			delete(p.progress, s.Number)
 			return state.SetStandby{Database: p.db, Standby: s.Number, Status: api.StandbyBehind}
-		case s.Status != api.StandbySync && p.fresh() && p.inStep(s) && p.surplus() != s && p.sends(s.Number) &&
-			(p.heard(s) || !p.hasOtherWitness(s)):
+		case s.Status != api.StandbySync && p.fresh() && p.inStep(s) && p.surplus() != s && !p.parks(s) &&
+			p.sends(s.Number) && (p.heard(s) || !p.hasOtherWitness(s)):
 			return state.SetStandby{Database: p.db, Standby: s.Number, Status: api.StandbySync}
 		}
 	}

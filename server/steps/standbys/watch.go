@@ -20,6 +20,8 @@ type Watch struct {
 	// began to wait for that.
 	primary api.ProcessID
 	reached time.Time
+	// committed is when a poll last showed that the primary has put more WAL on its disk.
+	committed time.Time
 	// polled is the answer to the last poll, and progress what the polls show of each standby.
 	polled   Answer
 	progress map[int32]*progress
@@ -89,6 +91,9 @@ func (w *Watch) Answered(o Order, a Answer, now time.Time) {
 	}
 	if now.Sub(w.reached) > unreachedMax { // nobody knows how the standbys did meanwhile
 		clear(w.progress)
+	}
+	if w.polled.Position != 0 && a.Position > w.polled.Position {
+		w.committed = now
 	}
 	w.reached, w.polled = now, a
 	for _, s := range a.Senders {
