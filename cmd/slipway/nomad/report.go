@@ -79,7 +79,7 @@ var reasons = []struct {
 	{NoEffect, "namespace job.id job.name", "you name the app when you deploy it"},
 	{NoEffect, "restart reschedule migrate disconnect max_client_disconnect stop_after_client_disconnect all_at_once",
 		"the rack replaces and moves copies by its own rules"},
-	{NoEffect, "update update.max_parallel update.health_check update.healthy_deadline update.stagger update.auto_promote " +
+	{NoEffect, "update update.health_check update.healthy_deadline update.stagger update.auto_promote " +
 		"update.auto_revert update.min_healthy_time update.progress_deadline on_update",
 		"a deployment replaces copies as new ones get healthy, and rolls back if it fails"},
 	{NoEffect, "restart.delay restart.mode restart.interval render_templates reschedule.delay reschedule.interval " +

@@ -205,6 +205,29 @@ func (t *task) writeUpdate() {
 	if deadline := t.seconds(t.setting("update", "progress_deadline"), day, -1); deadline >= 0 {
 		t.out.Table("deployment").Number("progressDeadline", cmp.Or(deadline, day)) // 0 is none
 	}
+	t.writeMaxParallel()
+}
+
+// writeMaxParallel turns the number of copies that are replaced at a time into the percentages of a deployment.
+func (t *task) writeMaxParallel() {
+	n := t.setting("update", "max_parallel")
+	parallel := t.number(n, 0, values.CountMax, -1)
+	count := t.number(t.group.get("count"), 0, values.CountMax, 1)
+	switch {
+	case parallel < 0:
+	case t.isBatch():
+		n.ignore("tasks are never replaced")
+	case t.kind == "system" && parallel == 1:
+		t.out.Table("deployment").Number("minimum", 100)
+	case t.kind == "system":
+		n.change("a deployment begins with one node, and then replaces a quarter of them at a time")
+	case parallel > 0 && parallel < count:
+		share := (100*parallel + count - 1) / count
+		t.out.Table("deployment").Number("minimum", 100-share)
+		n.change("at most that many copies are missing during a deployment, and new copies start first where they can")
+	default:
+		n.ignore("a deployment replaces copies as new ones get healthy")
+	}
 }
 
 // fitsInit reports whether an init container can do what a prestart task asks for.
