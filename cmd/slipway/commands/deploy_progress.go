@@ -241,8 +241,7 @@ func progressLines(u api.DeploymentUpdate) []progressLine {
 	return lines
 }
 
-// leavingLines returns a line for each copy of another release that gets no more requests. The deployment waits for
-// their end.
+// leavingLines returns a line for each copy of another release that gets no more requests.
 func leavingLines(u api.DeploymentUpdate) (lines []progressLine) {
 	for _, p := range u.Processes {
 		if u.Deployment.Status == api.DeployRunning && p.Release != u.Deployment.Release && p.Kind == api.KindService &&

@@ -77,6 +77,7 @@ func (s CLI) reportDeployment(
 	}
 	defer s.warnOfDetachBackup(&last.Deployment)
 	defer s.sayUncertified(last)
+	defer s.sayFinishing(last.Processes, last.AfterHook)
 	refused := s.reportUnmet(ctx, rack, last)
 	switch {
 	case idOnly:

@@ -41,15 +41,24 @@ func (s CLI) psCommand() *cobra.Command {
 			Example: "  slipway ps info pabcdefghij", Args: shell.Between(1, 1),
 			Run: s.OnApp(func(ctx context.Context, c shell.Call) error { return s.processInfo(ctx, c, c.Args[0]) }),
 		}),
-		s.addDiscardFlag(s.NewCommand(shell.Command{
-			Use: "stop PROCESS...", Names: shell.ProcessNames, Short: "Stop processes", Example: "  slipway ps stop pabcdefghij",
-			Args: shell.Between(1, -1),
-			Long: "Stop processes. If a process is a copy of a service, the rack starts a\n" +
-				"replacement. A one-off process is not replaced. To run fewer copies, use\n" +
-				"`slipway scale`.",
-			Run: s.OnApp(s.stopProcesses),
-		})),
+		s.psStopCommand(),
 	)
+	return c
+}
+
+func (s CLI) psStopCommand() *cobra.Command {
+	kill := false
+	c := s.addDiscardFlag(s.NewCommand(shell.Command{
+		Use: "stop PROCESS...", Names: shell.ProcessNames, Short: "Stop processes", Args: shell.Between(1, -1),
+		Long: "Stop processes. If a process is a copy of a service, the rack starts a\n" +
+			"replacement. A one-off process is not replaced. To run fewer copies, use\n" +
+			"`slipway scale`.\n\n" +
+			"A process gets its grace period to finish its work. Pass --kill to end it at\n" +
+			"once, for example an old worker that is still busy after a rollback.",
+		Example: "  slipway ps stop pabcdefghij\n  slipway ps stop --kill pabcdefghij",
+		Run:     s.OnApp(func(ctx context.Context, c shell.Call) error { return s.stopProcesses(ctx, c, kill) }),
+	}))
+	c.Flags().BoolVar(&kill, "kill", false, "do not wait for requests in flight or for the grace period")
 	return c
 }
 
@@ -158,11 +167,15 @@ func (s CLI) processInfo(ctx context.Context, c shell.Call, id string) error {
 	})
 }
 
-func (s CLI) stopProcesses(ctx context.Context, c shell.Call) error {
+func (s CLI) stopProcesses(ctx context.Context, c shell.Call, kill bool) error {
+	doing, stop := "Stopping ", c.Rack.StopProcess
+	if kill {
+		doing, stop = "Killing ", c.Rack.KillProcess
+	}
 	for _, id := range c.Args {
-		err := s.Step("Stopping "+id, func() (string, error) {
+		err := s.Step(doing+id, func() (string, error) {
 			return "", s.withStopConsent(ctx, s.AcceptLosses, func(ctx context.Context) error {
-				return c.Rack.StopProcess(ctx, c.App, api.ProcessID(id))
+				return stop(ctx, c.App, api.ProcessID(id))
 			})
 		})
 		if err != nil {

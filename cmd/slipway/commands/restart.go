@@ -24,7 +24,7 @@ func (s CLI) newRestartCommand(v shell.Command) *cobra.Command {
 	v.Names = shell.ServiceNames
 	v.Long = "Restart a service or, without an argument, all of the app's services. The rack\n" +
 		"replaces the processes a few at a time, so no requests are dropped. The command\n" +
-		"exits when the new processes are ready and the old ones have stopped.\n\n" +
+		"exits when the new processes are ready and the old ones have been told to stop.\n\n" +
 		"A service that can run only one copy at a time, such as a service with a\n" +
 		"volume, stops before its replacement starts."
 	v.Run = s.OnApp(func(ctx context.Context, c shell.Call) error {
@@ -49,6 +49,7 @@ func (s CLI) restart(ctx context.Context, c shell.Call, service api.ServiceName,
 	if yes {
 		ctx = confirmed(ctx)
 	}
+	var finishing []api.ProcessInfo
 	err := s.Step("Restarting "+cmp.Or(string(service), string(c.App)), func() (string, error) {
 		old, err := s.copiesOf(ctx, c.Rack, c.App, service)
 		if err != nil {
@@ -58,10 +59,12 @@ func (s CLI) restart(ctx context.Context, c shell.Call, service api.ServiceName,
 		if err != nil || !wait {
 			return "", err
 		}
-		return "", s.awaitConverged(ctx, c.Rack, c.App, service, old)
+		finishing, err = s.awaitConverged(ctx, c.Rack, c.App, service, old)
+		return "", err
 	})
 	if err != nil {
 		return err
 	}
+	s.sayFinishing(finishing, false)
 	return s.Print(map[string]any{"app": c.App, "service": service, "restarted": true}, shell.Nothing)
 }

@@ -177,7 +177,7 @@ func (s CLI) applyScale(
 	if info.CPU == before.CPU && info.Memory == before.Memory {
 		old = nil
 	}
-	if err := s.awaitConverged(ctx, rack, app, service, old); err != nil {
+	if _, err := s.awaitConverged(ctx, rack, app, service, old); err != nil {
 		return info, err
 	}
 	return s.convergedService(ctx, rack, app, service)

@@ -16,27 +16,42 @@ const (
 	convergeEvery = 200 * time.Millisecond
 	noRoomMax     = 5 * time.Second // for a copy that no node has room for
 	convergeMax   = 5 * time.Minute // without progress, unless --timeout is given
+	exitWait      = time.Second     // for old copies, before they are left to finish in the background
 	convergeHint  = "the rack keeps trying; see: slipway why %s -a %s"
 )
 
-// awaitConverged waits until services have the right number of ready copies and no other ones. The processes in old
-// must have ended. If only is "", it waits for all services of the app.
+// awaitConverged waits until services have the right number of ready copies, and all others were told to stop. That
+// includes the processes in old. If only is "", it waits for all services of the app. It returns the copies that are
+// still finishing their work.
 func (s CLI) awaitConverged(
 	ctx context.Context, rack *client.Client, app api.AppName, only api.ServiceName, old map[api.ProcessID]bool,
-) error {
+) (finishing []api.ProcessInfo, err error) {
 	began, blocked := s.Now(), ""
 	work := &shell.Work{
 		What: "the copies of " + string(app), Then: "the rack keeps trying; see: slipway ps -a " + string(app),
 		Blocked: func() string { return blocked }, StuckMax: noRoomMax,
 	}
-	most := map[api.ServiceName]int{}
-	return s.Await(ctx, work, convergeEvery, func() (bool, error) {
-		missing, err := s.unconverged(ctx, rack, app, only, old)
-		if err != nil || missing == nil {
-			return err == nil, err
+	most, lastMissing := map[api.ServiceName]int{}, s.Now()
+	err = s.Await(ctx, work, convergeEvery, func() (bool, error) {
+		// The processes come first. Otherwise an old copy that ends between the two calls counts as a new one.
+		processes, err := rack.Processes(ctx, client.ProcessFilter{App: app, Service: only})
+		if err != nil {
+			return false, err
 		}
-		if missing.Ready > most[missing.Name] {
-			began, most[missing.Name] = s.Now(), missing.Ready
+		services, err := awaitedServices(ctx, rack, app, only)
+		if err != nil {
+			return false, err
+		}
+		missing := unconverged(services, processes, only, old)
+		finishing = slices.DeleteFunc(processes, func(p api.ProcessInfo) bool { return !isFinishing(p) })
+		if missing == nil {
+			blocked = ""
+			return len(finishing) == 0 || s.Now().Sub(lastMissing) >= exitWait, nil
+		}
+		lastMissing = s.Now()
+		inGrace := func(p api.ProcessInfo) bool { return p.Service == missing.Name && s.Now().Before(p.FinishBy) }
+		if missing.Ready > most[missing.Name] || slices.ContainsFunc(finishing, inGrace) {
+			began, most[missing.Name] = s.Now(), max(most[missing.Name], missing.Ready)
 		}
 		ready := fmt.Sprintf("%s: %d of %d ready", missing.Name, missing.Ready, missing.Count)
 		blocked, work.Then = prefixed(ready+": ", missing.Waiting), fmt.Sprintf(convergeHint, missing.Name, app)
@@ -48,42 +63,38 @@ func (s CLI) awaitConverged(
 		}
 		return false, nil
 	})
+	return finishing, err
 }
 
-// unconverged returns a service that is not yet in the desired state, or nil.
-func (s CLI) unconverged(
-	ctx context.Context, rack *client.Client, app api.AppName, only api.ServiceName, old map[api.ProcessID]bool,
-) (*api.ServiceInfo, error) {
-	// The processes come first. Otherwise an old copy that ends between the two calls counts as a new one that is ready.
-	processes, err := rack.Processes(ctx, client.ProcessFilter{App: app, Service: only})
-	if err != nil {
-		return nil, err
-	}
-	services, err := awaitedServices(ctx, rack, app, only)
-	if err != nil {
-		return nil, err
-	}
-	live, stays := map[api.ServiceName]int{}, map[api.ServiceName]bool{}
-	leaving := map[api.ServiceName]bool{}
-	for _, p := range processes {
-		if p.Kind == api.KindService {
-			live[p.Service]++
-			leaving[p.Service] = leaving[p.Service] || p.Status == "draining" || p.Status == api.StateStopping.String()
-			stays[p.Service] = stays[p.Service] || old[p.ID]
-		}
-	}
-	for i, v := range services {
+// unconverged returns a service that is not yet in the desired state, or nil. Finishing copies count only if their
+// service is to have none, because whoever asks for that needs them to be gone.
+func unconverged(
+	services []api.ServiceInfo, processes []api.ProcessInfo, only api.ServiceName, old map[api.ProcessID]bool,
+) *api.ServiceInfo {
+	for _, v := range services {
 		if only != "" && v.Name != only {
 			continue
 		}
-		if leaving[v.Name] || v.Reason == api.ReasonRoomSoon { // its successor only waits for its turn
-			services[i].Waiting = ""
+		live, stays := 0, false
+		for _, p := range processes {
+			if p.Kind != api.KindService || p.Service != v.Name {
+				continue
+			}
+			if p.Status == "draining" || p.Status == api.StateStopping.String() {
+				v.Waiting = "" // its successor only waits for its turn
+			}
+			if !isFinishing(p) || v.Count == 0 && only != "" {
+				live, stays = live+1, stays || old[p.ID]
+			}
 		}
-		if stays[v.Name] || v.Ready != v.Count || live[v.Name] != v.Count {
-			return &services[i], nil
+		if v.Reason == api.ReasonRoomSoon {
+			v.Waiting = ""
+		}
+		if stays || v.Ready != v.Count || live != v.Count {
+			return &v
 		}
 	}
-	return nil, nil
+	return nil
 }
 
 // awaitedServices returns the services of an app. The rack does not list those of resources, so if only is one of them,
