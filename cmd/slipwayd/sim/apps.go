@@ -81,7 +81,11 @@ func (w *World) behaviour(a *api.Assignment) Behaviour {
 	if a.Spec.Resource != "" || a.Service == "uploads" {
 		return good
 	}
-	return w.apps[a.Release]
+	b := w.apps[a.Release]
+	if b.Job > 0 && a.Service == "worker" && a.Kind == api.KindService {
+		b.ExitDelay = b.Job
+	}
+	return b
 }
 
 // Release stores a release of the usual app whose processes have the given behaviour, and returns its ID. A service

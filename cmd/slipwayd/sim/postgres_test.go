@@ -53,6 +53,7 @@ const (
 // ledger is a model of a database with standbys, of its clients, and of the loops of the leaders. The step is the real one.
 type ledger struct {
 	w           *World
+	tickEvery   time.Duration
 	directories map[int32]*directory
 	servers     map[api.ProcessID]*postgres
 	leaders     map[*Server]*leaderLoop
@@ -79,7 +80,7 @@ var ledgerKey = api.ServiceKey{App: "ledger", Service: "resource-db"}
 const ledgerTick = 50 * time.Millisecond
 
 func (l *ledger) tick() {
-	l.w.after(ledgerTick, l.tick)
+	l.w.after(l.tickEvery, l.tick)
 	l.boot()
 	all := slices.Sorted(maps.Keys(l.servers))
 	for _, id := range all {
@@ -110,7 +111,7 @@ func (l *ledger) boot() {
 	})
 	for _, n := range l.w.nodes {
 		for _, id := range slices.Sorted(maps.Keys(n.procs)) {
-			if p := n.procs[id]; n.up && p != nil && p.l.Task && p.l.Exit == nil && l.servers[id] == nil {
+			if p := n.procs[id]; n.up && p != nil && p.a.Spec.Resource != "" && p.runs() && l.servers[id] == nil {
 				l.start(n, p)
 			}
 		}

@@ -434,3 +434,20 @@ func TestLeaderLossTouchesNoProcess(t *testing.T) {
 		t.Errorf("%q\n%s", w.Broken(), w.Trace())
 	}
 }
+
+// TestAClusterWithAMemberDownLosesNoOther: a deployment replaces the copy that is not ready first.
+func TestAClusterWithAMemberDownLosesNoOther(t *testing.T) {
+	w, store := NewWorld(18, 3), stateful(3)
+	store.Minimum = 100
+	first(t, w, store)
+	key := api.ServiceKey{App: "shop", Service: "store"}
+	for q := range w.State.View().LiveOf(key) {
+		if n := w.byID[q.Node]; q.Kind == api.KindService && q.Slot == 1 {
+			n.procs[q.ID].l.Status.Health = api.HealthUnhealthy
+			n.step(n.procs[q.ID])
+		}
+	}
+	w.Run(5 * time.Second)
+	w.minimum[key] = 2
+	check(t, w, w.Await(w.Promote("shop", w.Release("shop", good, store)), 5*time.Minute), api.DeploySucceeded)
+}

@@ -51,14 +51,20 @@ func TestAStandbyThatIsConnectedAndTakesNothingIsClonedAnew(t *testing.T) {
 
 // newLedger deploys a database with so many copies.
 func newLedger(w *World, copies int, strict bool) *ledger {
-	l := &ledger{
-		w: w, directories: map[int32]*directory{}, servers: map[api.ProcessID]*postgres{}, leaders: map[*Server]*leaderLoop{},
-		clients: map[*node]api.ProcessID{}, slow: map[*node]bool{}, disks: map[*node]diskFault{},
-	}
 	w.all = &strings.Builder{}
 	w.App(ledgerKey.App)
-	l.tick()
+	l := startLedger(w, ledgerTick)
 	l.deploy(copies, strict)
+	return l
+}
+
+// startLedger starts the model of Postgres, for the database with ledgerKey.
+func startLedger(w *World, tickEvery time.Duration) *ledger {
+	l := &ledger{
+		w: w, tickEvery: tickEvery, directories: map[int32]*directory{}, servers: map[api.ProcessID]*postgres{}, leaders: map[*Server]*leaderLoop{},
+		clients: map[*node]api.ProcessID{}, slow: map[*node]bool{}, disks: map[*node]diskFault{},
+	}
+	l.tick()
 	return l
 }
 

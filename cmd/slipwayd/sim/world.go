@@ -67,6 +67,7 @@ type Behaviour struct {
 	Flap           time.Duration // changes its health this often; 0 for never
 	Crash          time.Duration // exits by itself after this time; 0 for never
 	ExitDelay      time.Duration // from SIGTERM to the exit
+	Job            time.Duration // replaces ExitDelay for a service named worker, which first finishes its job
 	Drain          time.Duration // requests in flight last this long
 	ImageMissing   bool          // the image does not exist
 }
