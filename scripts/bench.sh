@@ -17,6 +17,8 @@ part image SLIPWAY_BENCH_IMAGE ./e2e/cluster TestBenchImage
 part probe SLIPWAY_BENCH_PROBE ./e2e/cluster TestBenchProbe
 part floating SLIPWAY_BENCH_FLOATING ./e2e/cluster TestBenchFloating
 part scale SLIPWAY_BENCH_SCALE ./e2e/rack TestBenchScale
+part workers SLIPWAY_BENCH_WORKERS ./e2e/rack TestBenchWorkers
+part reboots SLIPWAY_BENCH_REBOOTS ./e2e/machines TestBenchReboots
 part surge SLIPWAY_BENCH_SURGE ./e2e/rack TestBenchSurge
 part source SLIPWAY_BENCH_SOURCE ./e2e/rack TestBenchSource
 part pulls SLIPWAY_BENCH_PULLS ./e2e/rack TestBenchPulls
