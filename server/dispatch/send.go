@@ -30,9 +30,7 @@ const gapMax = time.Second
 
 // sendUpdates sends an agent the current state whenever it differs from what the agent has.
 func (s *Server) sendUpdates(ctx context.Context, c *session) error {
-	// A registration can take processes from a node, or give it tasks back, and the documents lag behind the state.
-	// With assignments from before, the agent would start a task a second time, or stop one that is still wanted.
-	if err := c.docs.awaitView(ctx, c.attachedAt); err != nil {
+	if err := c.docs.awaitView(ctx, c.attachment); err != nil {
 		return err
 	}
 	has := sentState{}

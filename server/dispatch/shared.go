@@ -68,11 +68,11 @@ func (d *sharedDocs) setView(v *state.View, ch state.Changes) {
 	}
 }
 
-// awaitView waits until setView has been given a state with at least this index.
-func (d *sharedDocs) awaitView(ctx context.Context, index uint64) error {
+// awaitView waits until setView has been given a state that a session may send.
+func (d *sharedDocs) awaitView(ctx context.Context, a Attachment) error {
 	for {
 		d.mu.Lock()
-		if d.view.Index() >= index {
+		if a.MaySend(d.view) {
 			d.mu.Unlock()
 			return nil
 		}

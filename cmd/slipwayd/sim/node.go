@@ -11,6 +11,7 @@ import (
 	"slipway/api"
 	"slipway/internal/lease"
 	"slipway/raftstore/state"
+	"slipway/server/dispatch"
 )
 
 // heartbeat is the interval between heartbeats of simulated agents.
@@ -39,6 +40,7 @@ type node struct {
 	session    int // changes with every connection
 	sending    bool
 	registered bool
+	attachment *dispatch.Attachment // nil until the leader has accepted the stream
 	outbox     map[api.ProcessID]api.ProcessStatus
 	ackDue     bool
 	seen       uint64 // index of the newest view that was pushed
@@ -119,7 +121,7 @@ func (n *node) connect(s *Server) {
 		return
 	}
 	n.server, n.session, n.sending, n.registered, n.ackDue, n.seen = s, n.session+1, false, false, true, 0
-	n.outbox = map[api.ProcessID]api.ProcessStatus{}
+	n.attachment, n.outbox = nil, map[api.ProcessID]api.ProcessStatus{}
 	for id, p := range n.procs {
 		p.sent = p.l.Status
 		n.outbox[id] = p.l.Status
@@ -173,14 +175,16 @@ func (n *node) flush() {
 	n.sending = true
 	session, s, statuses, acks := n.session, n.server, n.outbox, n.ackDue
 	n.outbox, n.ackDue = map[api.ProcessID]api.ProcessStatus{}, false
-	answered := false
+	answered, before := false, s.state.View()
 	answer := func(ok bool, _ []state.Result) {
 		if answered || !n.up || n.session != session {
 			return
 		}
 		answered, n.sending = true, false
 		if ok {
-			n.registered = true
+			if !n.registered {
+				n.attach(s, before)
+			}
 			n.pull(s)
 		} else {
 			n.requeue(statuses, acks)
@@ -253,21 +257,39 @@ func (n *node) pushed(s *Server) {
 	}
 }
 
-// pull sends the leader's view to the node. A view from before its registration is dropped: it may have the processes
-// of its last boot. The real leader holds such a view back, see awaitView in package dispatch.
+// attach begins the session of a node that has registered. The real leader sends from documents that lag behind its
+// state. The simulator assumes the worst: they are still from before the registration, and only the leader's own rule
+// keeps them from the node.
+func (n *node) attach(s *Server, lagging *state.View) {
+	n.registered = true
+	a, err := dispatch.NewAttachment(s.state.View(), n.id)
+	if err != nil {
+		return // it registers again after its next heartbeat
+	}
+	n.attachment = &a
+	if a.MaySend(lagging) {
+		n.receive(lagging)
+	}
+}
+
+// pull sends the leader's view to the node.
 func (n *node) pull(s *Server) {
-	session, attached, v := n.session, n.registered, s.state.View()
+	session, a, v := n.session, n.attachment, s.state.View()
 	if known, ok := v.Node(n.id); ok && known.Status != api.NodeReady {
 		return // its session has ended
 	}
 	n.missed = true
 	n.w.send(s.name, string(n.id), func() {
-		if n.up && n.session == session && attached && v.Index() >= n.seen {
-			n.seen, n.view = v.Index(), v
-			n.missed = false
-			n.sync(v)
+		if n.up && n.session == session && a != nil && a.MaySend(v) && v.Index() >= n.seen {
+			n.receive(v)
 		}
 	})
+}
+
+// receive takes a view that has arrived from the leader.
+func (n *node) receive(v *state.View) {
+	n.seen, n.view, n.missed = v.Index(), v, false
+	n.sync(v)
 }
 
 // sync applies the newest assignments and routes.
