@@ -27,7 +27,7 @@ type agent struct {
 	peers, names uint64 // digests of the last messages; the content is not kept
 
 	mu      sync.Mutex
-	line    *line // the last one
+	lines   []*line // all that it has dialed
 	subnet  string
 	has     map[api.ProcessID]held // assigned processes
 	pending map[string][]byte      // reports to send, by process

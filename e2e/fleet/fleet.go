@@ -159,11 +159,7 @@ func (f *Fleet) Alive() (n int) {
 // Kill cuts the power of a node.
 func (f *Fleet) Kill(id api.NodeID) error {
 	i := slices.IndexFunc(f.agents, func(a *agent) bool { return a.id == id })
-	a := f.agents[i]
-	a.dead.Store(true)
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.line.cut()
+	return f.agents[i].losePower()
 }
 
 // Close ends all nodes.

@@ -108,8 +108,21 @@ func (a *agent) dial(ctx context.Context, addr string) (net.Conn, error) {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.line = &line{TCPConn: conn.(*net.TCPConn), agent: a}
-	return a.line, nil
+	l := &line{TCPConn: conn.(*net.TCPConn), agent: a}
+	a.lines = append(a.lines, l)
+	return l, nil
+}
+
+// losePower cuts all of the machine's connections. The session need not use the newest one: if a server is slow to
+// accept a connection, the client dials the other servers too, and keeps the connection that is ready first.
+func (a *agent) losePower() (err error) {
+	a.dead.Store(true)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, l := range a.lines {
+		err = errors.Join(err, l.cut())
+	}
+	return err
 }
 
 // line is a connection of a machine. When the machine loses its power, the server receives nothing more, not even an
@@ -138,7 +151,7 @@ func (l *line) cut() error {
 		}
 		err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &drop)
 	}); errors.Is(failed, net.ErrClosed) {
-		return nil // it has just ended, so nothing arrives anyway
+		return nil // it has ended, so nothing arrives anyway
 	} else if failed != nil {
 		return failed
 	}
