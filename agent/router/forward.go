@@ -224,7 +224,9 @@ func (f *proxyRequest) send(host string, try func(fresh bool) *failure) {
 			return
 		}
 		last = fail.stale
-		fresh = true // if one idle connection was closed, others probably were too
+		// If one idle connection was closed, others probably were too. A failed dial says nothing against them, and
+		// they may be the only way to a busy process that accepts no new connections.
+		fresh = fresh || !fail.dial
 		cut := fail.dial && (isTimeout(fail.err) || f.target.Standing() == peers.Unreached)
 		if fail.dial && !f.nextTarget(host) && (!cut || !f.outwait(host, begun)) || fail.lost && !f.betterTarget(host) {
 			f.fail(fail)

@@ -53,6 +53,27 @@ func TestManyRefused(t *testing.T) {
 	}
 }
 
+// An overloaded process may answer only on the connections that it already has, so a retry must not replace them.
+func TestAFailedDialClosesNoIdleConnection(t *testing.T) {
+	t.Parallel()
+	addrs := []string{backend(t, func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.RemoteAddr) })}
+	g := newRig(t)
+	g.apply(routeTo(addrs...))
+	_, first := g.do("GET", "/", nil)
+	for range 7 {
+		addrs = append(addrs, refusing(t))
+	}
+	g.apply(routeTo(addrs...))
+	for range 20 {
+		if resp, from := g.do("GET", "/", nil); from != first {
+			t.Fatalf("%s over the connection from %s, want the one from %s", resp.Status, from, first)
+		}
+	}
+	if g.router.counters.retries.Load() == 0 {
+		t.Error("no request was retried")
+	}
+}
+
 // TestRetryInNewTable: a new table arrives while a connection is refused. The next attempt must go to the target in the
 // new table.
 func TestRetryInNewTable(t *testing.T) {
