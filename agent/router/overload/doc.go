@@ -7,7 +7,7 @@
 //
 //  1. The limiter holds new requests for the failing routes, and sends only an occasional probe. This lets the app work
 //     off the requests whose clients have left.
-//  2. When a probe is answered, the limiter measures how long a request takes without a queue.
+//  2. When the probes are answered, the limiter measures how long a request takes without a queue.
 //  3. It then keeps raising the limit, and halves it whenever the latency passes a target. All routers see the same
 //     latency, so they share a service without talking to each other.
 //

@@ -59,6 +59,7 @@ type round struct {
 	limit   int
 	answers int
 	total   time.Duration
+	last    time.Duration // when the latest answer came
 	// served also counts the answers to older requests.
 	served int
 }
@@ -137,6 +138,7 @@ func (l *limiter) noteAnswer(t *Ticket, latency time.Duration) {
 	t.kind.learn(latency)
 	e.round.served++
 	if t.round == l.rounds {
+		e.round.last = t.sent + latency
 		e.round.answers++
 		e.round.total += latency
 	}
@@ -158,6 +160,7 @@ func (l *limiter) adjust(now time.Duration) {
 			e.phase, e.cuts = draining, 0
 			l.setLimit(limitMin, now)
 		}
+	case e.phase == draining && l.awaitsProbes(now):
 	case e.phase == draining:
 		e.phase = measuring
 		l.setLimit(l.open+1, now)
@@ -168,6 +171,14 @@ func (l *limiter) adjust(now time.Duration) {
 	case r.complete(now):
 		l.regulate(r, now)
 	}
+}
+
+// awaitsProbes reports whether the app is still working off the probes. Those of all routers wait together at the end
+// of its backlog. A measurement behind them would include their time, and give each router another target. Probes that
+// have waited in a queue are answered much closer together than they were sent, unlike those that are slow or hang.
+func (l *limiter) awaitsProbes(now time.Duration) bool {
+	e := l.episode
+	return l.open > limitMin && now-e.round.last < e.probeEvery()/3
 }
 
 // regulate changes the limit after a round.
@@ -187,6 +198,9 @@ func (l *limiter) regulate(r round, now time.Duration) {
 		l.setLimit(e.limit, now)
 	case latency > e.patience && r.mean() < e.target: // some requests hang, although others find no queue
 		l.backOff(now)
+	case e.cuts == cutsMax && latency < e.target: // other routers have taken the room, and the target still holds
+		e.cuts = 0
+		l.setLimit(e.uncutLimit, now)
 	case e.cuts == cutsMax: // fewer requests are answered no sooner, so the app itself has become slower
 		e.cuts = 0
 		slower := max(2, r.mean()/e.target)

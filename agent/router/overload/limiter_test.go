@@ -3,6 +3,7 @@ package overload
 import (
 	"fmt"
 	"math"
+	"slices"
 	"testing"
 	"time"
 
@@ -134,6 +135,24 @@ func TestAnOverloadedAppWorksAtItsCapacity(t *testing.T) {
 			}
 			return ""
 		})
+	}
+}
+
+// Routers that disagree about the target leave a long queue in the app, and hold the excess until its clients give up.
+func TestThreeRoutersSettleOnOneLimit(t *testing.T) {
+	var latencies []time.Duration
+	for seed := range uint64(15) {
+		w := newWorld(seed, 3)
+		w.traffic(usual, 20, onset-6*sec, onset)
+		w.traffic(usual, 80, onset, onset+3*time.Minute)
+		w.run()
+		if got := w.tally("", onset+time.Minute, time.Hour); got.lost > got.shed/100 {
+			t.Errorf("seed %d, after a minute: %s", seed, got)
+		}
+		latencies = append(latencies, w.tally("", onset+2*time.Minute, time.Hour).answer)
+	}
+	if slices.Sort(latencies); latencies[len(latencies)*3/4] > 1500*ms {
+		t.Errorf("in the third minute, answers take %v", latencies)
 	}
 }
 
