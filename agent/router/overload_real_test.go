@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"slipway/e2e/bench"
 	"slipway/e2e/need"
 )
 
@@ -54,7 +53,7 @@ func serveWith(t *testing.T, command ...string) string {
 		syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 		cmd.Wait()
 	})
-	if got := newCrowd(t, l.Addr().String(), time.Minute).visit("/", nil); got != http.StatusOK {
+	if got := newCrowd(t, time.Minute, l.Addr().String()).visit("/", nil); got != http.StatusOK {
 		t.Fatalf("%s answers with %d", command[0], got)
 	}
 	return l.Addr().String()
@@ -79,18 +78,25 @@ func behindHAProxy(t *testing.T, app string) string {
 	return serveWith(t, "haproxy", "-db", "-f", file)
 }
 
-// crowd sends requests, and counts their statuses; 0 stands for no answer in time.
+// crowd sends each request to any of some addresses, and counts the statuses; 0 stands for no answer in time.
 type crowd struct {
 	sync.WaitGroup
-	addr   string
+	addrs  []string
 	client *http.Client
 
 	mu       sync.Mutex
 	statuses map[int]int
+	ends     []visitEnd
 }
 
-func newCrowd(t *testing.T, addr string, patience time.Duration) *crowd {
-	c := &crowd{addr: addr, statuses: map[int]int{}}
+// visitEnd is when a request was sent, and when and how it ended.
+type visitEnd struct {
+	sent, at time.Time
+	status   int
+}
+
+func newCrowd(t *testing.T, patience time.Duration, addrs ...string) *crowd {
+	c := &crowd{addrs: addrs, statuses: map[int]int{}}
 	c.client = &http.Client{Timeout: patience, Transport: &http.Transport{MaxIdleConnsPerHost: 1000}}
 	t.Cleanup(func() {
 		c.Wait()
@@ -100,7 +106,8 @@ func newCrowd(t *testing.T, addr string, patience time.Duration) *crowd {
 }
 
 func (c *crowd) visit(path string, upload io.Reader) (status int) {
-	req, _ := http.NewRequest(http.MethodGet, "http://"+c.addr+path, upload)
+	sent := time.Now()
+	req, _ := http.NewRequest(http.MethodGet, "http://"+c.addrs[rand.IntN(len(c.addrs))]+path, upload)
 	req.Host = "app.test"
 	if upload != nil {
 		req.Method = http.MethodPost
@@ -114,6 +121,7 @@ func (c *crowd) visit(path string, upload io.Reader) (status int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.statuses[status]++
+	c.ends = append(c.ends, visitEnd{sent, time.Now(), status})
 	return status
 }
 
@@ -140,7 +148,7 @@ func (c *crowd) repeat(clients int, length time.Duration, do func()) {
 
 // capacityOf returns how many pages an app answers a second.
 func capacityOf(t *testing.T, app string) float64 {
-	c, began := newCrowd(t, app, time.Minute), time.Now()
+	c, began := newCrowd(t, time.Minute, app), time.Now()
 	c.repeat(8, 5*time.Second, func() { c.visit("/page", nil) })
 	c.Wait()
 	return float64(c.statuses[http.StatusOK]) / time.Since(began).Seconds()
@@ -152,8 +160,8 @@ const overloadOnset, overloadRest, overloadPatience = 45 * time.Second, 30 * tim
 // overloadAt sends half of an app's capacity and then twice its capacity. It returns the statuses of the requests that
 // were sent in the onset, and of those after it.
 func overloadAt(t *testing.T, addr string, capacity float64, patience time.Duration) (first, then map[int]int) {
-	newCrowd(t, addr, patience).arrive(capacity/2, 6*time.Second)
-	beginning, rest := newCrowd(t, addr, patience), newCrowd(t, addr, patience)
+	newCrowd(t, patience, addr).arrive(capacity/2, 6*time.Second)
+	beginning, rest := newCrowd(t, patience, addr), newCrowd(t, patience, addr)
 	beginning.arrive(2*capacity, overloadOnset)
 	rest.arrive(2*capacity, overloadRest)
 	beginning.Wait()
@@ -185,11 +193,11 @@ func TestRealServersUnderOverload(t *testing.T) {
 				// Node accepts the connections of clients that left long ago only now, and works on their requests. The
 				// overload is over when the app answers on a new connection, which has to wait behind them.
 				began := time.Now()
-				if got := newCrowd(t, app, time.Minute).visit("/", nil); got != http.StatusOK {
+				if got := newCrowd(t, time.Minute, app).visit("/", nil); got != http.StatusOK {
 					t.Fatalf("the app itself answers with %d", got)
 				}
 				t.Logf("the app had a backlog of %.1f s", time.Since(began).Seconds())
-				after := newCrowd(t, addr, patience)
+				after := newCrowd(t, patience, addr)
 				after.arrive(capacity/4, 5*time.Second)
 				if after.Wait(); len(after.statuses) != 1 || after.statuses[200] == 0 {
 					t.Errorf("after the overload: %v", after.statuses)
@@ -214,7 +222,7 @@ func TestRealServersWithMixedTraffic(t *testing.T) {
 	defer all.Wait()
 	for _, server := range realServers {
 		sideBySide(t, &all, server.command[0], func(t *testing.T) {
-			c := newCrowd(t, behindRouter(t, serveWith(t, server.command...)), time.Minute)
+			c := newCrowd(t, time.Minute, behindRouter(t, serveWith(t, server.command...)))
 			c.repeat(server.pollers, time.Minute, func() { c.visit("/poll", nil) })
 			c.repeat(1+server.pollers/20, time.Minute, func() {
 				c.visit("/report", nil)
@@ -232,29 +240,5 @@ func TestRealServersWithMixedTraffic(t *testing.T) {
 				t.Error("not all requests were answered")
 			}
 		})
-	}
-}
-
-// TestBenchOverload measures the answers that come in time at twice an app's capacity.
-func TestBenchOverload(t *testing.T) {
-	rows := bench.To(t, "SLIPWAY_BENCH_OVERLOAD")
-	need.Program(t, "gunicorn", "node", "haproxy")
-	for _, server := range realServers {
-		var first, then [2]float64
-		var both sync.WaitGroup
-		for i, behind := range []func(*testing.T, string) string{behindRouter, behindHAProxy} {
-			app := serveWith(t, server.command...)
-			addr := behind(t, app)
-			both.Go(func() {
-				capacity := capacityOf(t, app)
-				a, b := overloadAt(t, addr, capacity, overloadPatience)
-				first[i] = float64(a[200]) / (capacity * overloadOnset.Seconds())
-				then[i] = float64(b[200]) / (capacity * overloadRest.Seconds())
-			})
-		}
-		both.Wait()
-		name, peer := "overload_"+server.command[0], "HAProxy with maxconn 8"
-		rows.Add(name, then[0], "share", peer, then[1], "answers within 10 s at 200 % load over the capacity, after 45 s")
-		rows.Add(name+"_onset", first[0], "share", peer, first[1], "the same in the first 45 s")
 	}
 }
