@@ -59,6 +59,7 @@ func (s CLI) serversCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			s.SaveServers(servers)
 			return s.Print(servers, func() error {
 				var rows [][]string
 				for _, one := range servers {
@@ -95,6 +96,8 @@ func (s CLI) removeServerCommand() *cobra.Command {
 			"The rack refuses if the remaining servers would have no majority, or if they\n" +
 			"lack an image, a source or a backup that this server may have.",
 		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
+			s.LearnServers(ctx) // first too, because the login may know only the server that is about to go
+			defer s.LearnServers(ctx)
 			err := s.Step("Removing server "+shell.OneLine(c.Args[0]), func() (string, error) {
 				if force {
 					return "", c.Rack.ForceRemoveServer(ctx, c.Args[0])

@@ -89,6 +89,7 @@ func (o *Operator) Clean(ctx context.Context, name string, reach Reach, deleteDa
 		return err
 	}
 	if m.server != nil {
+		o.LearnServers(ctx) // first too, because the login may know only this server
 		err = o.step("Removing its server", func() error { return o.rack.RemoveServer(ctx, m.server.ID) })
 		if err != nil {
 			return fmt.Errorf("%w; then clean it with: slipway rack uninstall %s", err, host)

@@ -2,8 +2,10 @@ package shell
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"slipway/api"
 	"slipway/api/client"
 )
 
@@ -28,21 +30,38 @@ func OtherServers(ctx context.Context, rack *client.Client, addr string) (others
 	return others, err
 }
 
-// LearnServers saves the present servers of the rack with its login. The addresses that this had at first stay: they
-// may lead to a server through a tunnel. If it fails, the login stays as it is.
+// LearnServers asks the rack for its servers, and saves them. If that fails, the login stays as it is.
 func (s *Shell) LearnServers(ctx context.Context) {
 	if s.name == "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, learnMax)
 	defer cancel()
-	servers, err := OtherServers(ctx, s.Rack, "")
-	conf, unread := s.LoadConfig()
+	if servers, err := s.Rack.Servers(ctx); err == nil {
+		s.SaveServers(servers)
+	}
+}
+
+// SaveServers saves the present servers of the rack with its login. The addresses that this had at first stay: they
+// may lead to a server through a tunnel.
+func (s *Shell) SaveServers(servers []api.Server) {
+	conf, err := s.LoadConfig()
 	target, saved := conf.Racks[s.name]
-	if err != nil || unread != nil || !saved {
+	if s.name == "" || err != nil || !saved {
 		return
 	}
-	target.Servers, s.stale = servers, false
+	// If the login has never known another server, its own address leads to the only one. Otherwise that address may be
+	// of a server that was removed.
+	var addrs []string
+	if len(servers) > 1 || len(target.Others)+len(target.Servers) > 0 {
+		for _, one := range servers {
+			addrs = append(addrs, one.Addr)
+		}
+	}
+	if !s.stale && slices.Equal(addrs, target.Servers) {
+		return
+	}
+	target.Servers, s.stale = addrs, false
 	target.Learned = s.Now().UTC().Truncate(time.Second)
 	conf.Racks[s.name] = target
 	_ = s.SaveConfig(conf) // the next command tries again
