@@ -171,7 +171,8 @@ type Agent struct {
 	closed           atomic.Bool
 	detach, detached chan struct{}
 	// halting is set before closed if no leader takes part in the shutdown.
-	halting atomic.Bool
+	halting  atomic.Bool
+	overruns overruns
 
 	mu             sync.Mutex
 	supervisors    map[api.ProcessID]*supervisor

@@ -87,6 +87,8 @@ func (a *Agent) measureDisk() bool {
 	}
 	if d.Level.AtLeast(api.DiskNearlyFull) {
 		keepNewest(a.crowded, struct{}{})
+	} else {
+		a.overruns.reset()
 	}
 	if d.Level != before && d.Level.AtLeast(api.DiskFilling) {
 		a.log.Warn("disk is "+string(d.Level), "path", d.Path, "use", d.String())
@@ -110,7 +112,6 @@ type writer struct {
 
 // stopWriters stops the process that fills the disk whenever that is nearly full, until ctx ends.
 func (a *Agent) stopWriters(ctx context.Context) {
-	var volumes map[api.ProcessID]api.Bytes
 	for {
 		select {
 		case <-ctx.Done():
@@ -122,7 +123,7 @@ func (a *Agent) stopWriters(ctx context.Context) {
 			if id, why := worstWriter(d, a.writers(ctx, d.Path)); id != "" {
 				a.StopProcess(id, why)
 			}
-			volumes = a.stopOverruns(ctx, d, volumes)
+			a.stopOverruns(ctx, d)
 		}
 		select {
 		case <-ctx.Done():
