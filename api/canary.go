@@ -121,7 +121,27 @@ type CanaryTally struct {
 	Abandoned    uint64 `json:"abandoned,omitempty"`
 	ClientErrors uint64 `json:"client_errors,omitempty"`
 	Open         uint64 `json:"open,omitempty"`
+	// Clients has the part of these counts that belongs to each of the few clients with the most failures, by a hash of
+	// the client's cookie.
+	Clients map[uint32]CanaryClient `json:"clients,omitempty"`
 }
+
+// CanaryClient counts the requests of one client to one release, as CanaryTally does those of all.
+type CanaryClient struct {
+	Requests     uint64 `json:"requests"`
+	Errors       uint64 `json:"errors,omitempty"`
+	Abandoned    uint64 `json:"abandoned,omitempty"`
+	ClientErrors uint64 `json:"client_errors,omitempty"`
+}
+
+// Add returns the sum of two counts.
+func (c CanaryClient) Add(o CanaryClient) CanaryClient {
+	return CanaryClient{c.Requests + o.Requests, c.Errors + o.Errors, c.Abandoned + o.Abandoned,
+		c.ClientErrors + o.ClientErrors}
+}
+
+// Failures returns how many of the requests went wrong in any way.
+func (c CanaryClient) Failures() uint64 { return c.Errors + c.Abandoned + c.ClientErrors }
 
 // RouteCanary divides the clients of a route between two releases. The same client always gets the same release, until
 // the next step.

@@ -26,7 +26,7 @@ func (r *Router) record(f *proxyRequest, start time.Time) {
 		return
 	}
 	if f.counter != nil {
-		f.counter.Count(f.status, f.broken, time.Since(start))
+		f.counter.Count(f.number, f.status, f.broken, time.Since(start))
 	}
 	if f.head == 0 {
 		f.head = time.Since(start)

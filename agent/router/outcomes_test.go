@@ -76,6 +76,29 @@ func TestCanarySeesHangsAndRefusals(t *testing.T) {
 	g.tallied(t, 3, 0, 1, 1, 0)
 }
 
+// TestCanaryTellsClientsApartByTheirCookie, although all have the same address.
+func TestCanaryTellsClientsApartByTheirCookie(t *testing.T) {
+	t.Parallel()
+	g := newRig(t)
+	g.apply(allNew(backend(t, http.NotFound)))
+	for _, cookie := range []string{"", "", "", "loop", "loop", "loop", "loop"} {
+		c, err := net.Dial("tcp", g.router.HTTPAddr())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		fmt.Fprintf(c, "GET / HTTP/1.1\r\nHost: app.test\r\nCookie: SLIPWAYCLIENT=%s\r\n\r\n", cookie)
+	}
+	g.tallied(t, 7, 0, 0, 7, 0)
+	clients := g.router.Status().Canaries[0].New.Clients
+	for _, c := range clients {
+		if len(clients) == 1 && c == (api.CanaryClient{Requests: 4, ClientErrors: 4}) {
+			return
+		}
+	}
+	t.Errorf("the clients are %+v", clients)
+}
+
 // statuses ends each call with the status that the request names. A stream has a message first.
 type statuses struct {
 	grpc_health_v1.UnimplementedHealthServer

@@ -39,4 +39,10 @@ func add(sum *api.CanaryTally, t api.CanaryTally) {
 	for most, n := range t.Times {
 		sum.Times[most] += n
 	}
+	if sum.Clients == nil && len(t.Clients) > 0 {
+		sum.Clients = map[uint32]api.CanaryClient{}
+	}
+	for client, counts := range t.Clients {
+		sum.Clients[client] = sum.Clients[client].Add(counts)
+	}
 }

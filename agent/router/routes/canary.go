@@ -140,6 +140,7 @@ type CanaryCounter struct {
 	errors, abandoned, clientErrors atomic.Uint64
 
 	times [129]atomic.Uint64 // by bucket
+	worst worstClients
 }
 
 // Begin counts a request that goes to the release.
@@ -170,21 +171,29 @@ func limit(bucket int) time.Duration {
 	return time.Duration(math.Exp2(float64(bucket)/perDouble) * float64(time.Microsecond))
 }
 
-// Count counts a request that has ended. broken means that its response was not complete. One whose client has left
-// counts too, with the time until then: that is all there is to see of a process that hangs.
-func (c *CanaryCounter) Count(status int, broken bool, took time.Duration) {
+// Count counts a request that has ended. client is the number from CanaryClient, and broken means that the response was
+// not complete. One whose client has left counts too, with the time until then: that is all there is to see of a
+// process that hangs.
+func (c *CanaryCounter) Count(client string, status int, broken bool, took time.Duration) {
 	const clientGone = 499
 	if c == nil {
 		return
 	}
-	c.requests.Add(1)
+	one := api.CanaryClient{Requests: 1}
 	switch {
 	case status >= http.StatusInternalServerError || broken:
-		c.errors.Add(1)
+		one.Errors = 1
 	case status == clientGone:
-		c.abandoned.Add(1)
+		one.Abandoned = 1
 	case status >= http.StatusBadRequest:
-		c.clientErrors.Add(1)
+		one.ClientErrors = 1
+	}
+	c.worst.count(client, one) // first, so that no tally has a failure without its client
+	c.requests.Add(1)
+	if one.Failures() > 0 {
+		c.errors.Add(one.Errors)
+		c.abandoned.Add(one.Abandoned)
+		c.clientErrors.Add(one.ClientErrors)
 	}
 	if status != http.StatusSwitchingProtocols { // how long a WebSocket is open says nothing
 		c.times[bucket(took)].Add(1)
@@ -194,6 +203,7 @@ func (c *CanaryCounter) Count(status int, broken bool, took time.Duration) {
 func (c *CanaryCounter) tally() api.CanaryTally {
 	t := api.CanaryTally{Errors: c.errors.Load(), Abandoned: c.abandoned.Load(), ClientErrors: c.clientErrors.Load(),
 		Requests: c.requests.Load(), Times: map[time.Duration]uint64{}}
+	t.Clients = c.worst.repeated()
 	t.Open = uint64(max(c.begun.Load()-int64(t.Requests), 0))
 	for i := range c.times {
 		if n := c.times[i].Load(); n > 0 {

@@ -73,24 +73,65 @@ func (s share) exceeds(other share, margin float64) bool {
 		differs(s.rate(), s.all, other.rate(), other.all)
 }
 
-// failures returns why more requests go wrong with the new release than with the old one; "" if they do not. Each
-// measure includes those before it, so a release that answers 404 where the old one failed is not worse.
-func failures(r api.Canary, fresh, old api.CanaryTally) string {
-	for i, m := range []struct {
-		margin float64
-		did    string
-	}{
-		{margin(r), "failed"},
-		{margin(r), "failed or were abandoned by their client"},
-		{clientMargin(r), "got a 4xx or 5xx status, or no response"},
-	} {
-		of := func(t api.CanaryTally) share {
-			return shareOf(t.Requests, []uint64{t.Errors, t.Abandoned, t.ClientErrors}[:i+1]...)
+// measure is one way to count the requests that go wrong. Each includes those before it, so a release that answers 404
+// where the old one failed is not worse.
+type measure struct {
+	// kinds is how many of errors, abandoned requests and client errors count.
+	kinds  int
+	margin float64
+	did    string
+}
+
+func measures(r api.Canary) []measure {
+	return []measure{
+		{1, margin(r), "failed"},
+		{2, margin(r), "failed or were abandoned by their client"},
+		{3, clientMargin(r), "got a 4xx or 5xx status, or no response"},
+	}
+}
+
+// of returns the share of some requests that went wrong.
+func (m measure) of(t api.CanaryTally) share {
+	return shareOf(t.Requests, []uint64{t.Errors, t.Abandoned, t.ClientErrors}[:m.kinds]...)
+}
+
+// ofOthers is like of, but leaves out the client with the most failures. A client stays with its release, so a single
+// one that keeps sending bad requests would make that release look worse, whichever it is.
+func (m measure) ofOthers(t api.CanaryTally) share {
+	var worst share
+	for _, c := range t.Clients {
+		s := m.of(api.CanaryTally{
+			Requests: c.Requests, Errors: c.Errors, Abandoned: c.Abandoned, ClientErrors: c.ClientErrors,
+		})
+		if s.some > worst.some || s.some == worst.some && s.some > 0 && s.all > worst.all {
+			worst = s
 		}
-		if bad, usual := of(fresh), of(old); bad.exceeds(usual, m.margin) {
+	}
+	all := m.of(t)
+	return shareOf(all.all-min(worst.all, all.all), all.some-min(worst.some, all.some))
+}
+
+// failures returns why more requests go wrong with the new release than with the old one; "" if they do not, or if that
+// is so only because of one client.
+func failures(r api.Canary, fresh, old api.CanaryTally) string {
+	for _, m := range measures(r) {
+		bad, usual := m.of(fresh), m.of(old)
+		if bad.exceeds(usual, m.margin) && m.ofOthers(fresh).exceeds(usual, m.margin) {
 			return fmt.Sprintf(
 				"%.1f%% of requests to the new release %s (%d of %d), compared with %.1f%% for the old release (%d of %d)",
 				100*bad.rate(), m.did, bad.some, bad.all, 100*usual.rate(), usual.some, usual.all)
+		}
+	}
+	return ""
+}
+
+// unrefuted returns what is missing if one client makes the new release look worse, and the others have sent too few
+// requests to show that it is not; "" otherwise.
+func (s *Situation) unrefuted(need uint64) string {
+	for _, m := range measures(s.Rule) {
+		if others := m.ofOthers(s.New); m.of(s.New).exceeds(m.of(s.Old), m.margin) && others.all < need {
+			return fmt.Sprintf("%d requests of one client to the new release %s; %d more of other clients are needed to "+
+				"judge it", m.of(s.New).some-others.some, m.did, need-others.all)
 		}
 	}
 	return ""
@@ -132,8 +173,9 @@ func (s *Situation) missing() string {
 		return fmt.Sprintf("%d of %d requests to the new release have not ended, and %d of %d to the old one", is.some,
 			is.all, was.some, was.all)
 	}
-	need, text := needed(s.Rule, s.New, s.Old), ""
-	if s.New.Requests < need {
+	need := needed(s.Rule, s.New, s.Old)
+	text := s.unrefuted(need)
+	if text == "" && s.New.Requests < need {
 		text = fmt.Sprintf("too few requests to judge it: %d more are needed", need-s.New.Requests)
 	}
 	if s.Old.Requests < need {

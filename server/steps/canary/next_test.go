@@ -33,6 +33,14 @@ func TestNext(t *testing.T) {
 		t.Abandoned, t.ClientErrors, t.Open = abandoned, clientErrors, open
 		return t
 	}
+	by := func(t api.CanaryTally, clients ...api.CanaryClient) api.CanaryTally {
+		t.Clients = map[uint32]api.CanaryClient{}
+		for i, c := range clients {
+			t.Clients[uint32(i)] = c
+		}
+		return t
+	}
+	crashes, scans := api.CanaryClient{Requests: 400, Errors: 200}, api.CanaryClient{Requests: 900, ClientErrors: 900}
 	good := tally(1000, 0, ms)
 	for name, c := range map[string]struct {
 		s    Situation
@@ -74,6 +82,14 @@ func TestNext(t *testing.T) {
 		"404 where the old release failed":    {during(10*time.Minute, with(tally(10000, 0, ms), 0, 3000, 0), tally(10000, 3000, ms)), "go on", ""},
 		"it is meant to refuse":               {change(during(10*time.Minute, with(good, 0, 1000, 0), good), func(s *Situation) { s.Rule.ClientErrors = 100 }), "go on", ""},
 		"the times of buckets":                {during(10*time.Minute, tally(1000, 0, 311743509), tally(9000, 0, 5792618)), "worse", "is 310ms with the new release, and 5.8ms with"},
+		"one client fails":                    {during(10*time.Minute, by(tally(1000, 201, ms), crashes), good), "go on", ""},
+		"one client gives up":                 {during(10*time.Minute, by(with(good, 300, 0, 0), api.CanaryClient{Requests: 300, Abandoned: 300}), good), "go on", ""},
+		"one client scans":                    {during(10*time.Minute, by(with(tally(2000, 0, ms), 0, 900, 0), scans), good), "go on", ""},
+		"two clients fail":                    {during(time.Minute, by(tally(1000, 400, ms), crashes, crashes), good), "worse", "(400 of 1000)"},
+		"a scanner does not hide errors":      {during(time.Minute, by(with(tally(2000, 100, ms), 0, 900, 0), scans), good), "worse", "failed (100 of 2000)"},
+		"the only client fails":               {during(10*time.Minute, by(tally(400, 200, ms), crashes), good), "hold", "200 requests of one client to the new release failed; 304 more of other clients"},
+		"and no other one comes":              {during(30*time.Minute, by(tally(400, 200, ms), crashes), good), "manual", "of one client"},
+		"the only client has a few errors":    {during(10*time.Minute, by(tally(400, 2, ms), api.CanaryClient{Requests: 400, Errors: 2}), good), "go on", ""},
 		"own number of requests":              {change(during(10*time.Minute, tally(20, 0, ms), tally(90, 0, ms)), func(s *Situation) { s.Rule.Requests = 20 }), "go on", ""},
 	} {
 		next, waits := Next(c.s)
