@@ -383,6 +383,9 @@ func (c *change) undeleteData(d *DeletedApp, a *api.App) {
 			r.Archive.BaseFailed, r.Archive.Stalled = nil, nil
 		}
 		c.saveVolume(r)
+		if r.PerNode && c.Removed(r.Current.Node) && !c.older().perNodeVolumesLackBackups() {
+			c.vacate(&r)
+		}
 	}
 	if !c.older().volumesHaveNoRecords() {
 		c.adoptVolumes(a.Name) // if it was deleted before that format

@@ -252,6 +252,9 @@ func (t *loop) pool(ctx context.Context, name api.PoolName) {
 		if plan.Next != "" {
 			t.say(name, plan.Next)
 		}
+		for _, backup := range plan.Backups {
+			t.propose(ctx, backup) // the next pass asks again for one that has not begun
+		}
 		done := 0
 		for _, act := range plan.Acts {
 			if t.act(ctx, f, act) {

@@ -205,6 +205,11 @@ func (g *growing) decide() {
 		plan := pools.Step(v, f, pools.Input{Now: g.Now(), IDs: ids, Leader: g.leader, List: list, Missing: func(t pools.Trial) (int, error) {
 			return Missing(v, t, g.Now(), ids)
 		}})
+		for _, backup := range plan.Backups {
+			if err := g.Apply(backup); err != nil {
+				g.t.Fatalf("%+v: %v", backup, err)
+			}
+		}
 		if g.next = plan.Next; len(plan.Acts) == 0 {
 			return
 		}

@@ -2,6 +2,7 @@ package pools
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"slipway/api"
@@ -155,11 +156,12 @@ func (s *step) empty(m *pools.Machine, n *api.Node) {
 		s.move(m, pools.Ready, "", "it keeps its data: %s", why)
 	case m.Phase == pools.Cordoned && !live:
 		s.move(m, pools.Drained, "", "%s", m.Reason)
-	case m.Phase == pools.Drained && !live && n.Ending == "" && s.holdsData(n.ID):
-		s.move(m, pools.Ready, "", "it has data that the drain has left behind, and that may still be needed")
+	case m.Phase == pools.Drained && !live && n.Ending == "" && s.keptData(n.ID) != "":
+		s.move(m, pools.Ready, "", "%s", s.keptData(n.ID))
+	case m.Phase == pools.Drained && !live && s.awaitsLastBackups(m, n):
 	case m.Phase == pools.Drained && !live && s.since(m.Since) >= settle && (!s.many() || unusable(n) != nil) &&
 		!s.serves(m):
-		s.move(m, pools.Removing, Remove, "%s", m.Reason)
+		s.move(m, pools.Removing, Remove, "%s%s", m.Reason, s.unsavedNote(m))
 	}
 }
 
@@ -168,20 +170,21 @@ func (s *step) serves(m *pools.Machine) bool {
 	return s.Serves != nil && s.since(m.Since) < servesMax && s.Serves(m.ID)
 }
 
-// keepsData reports whether a node has volumes, of services that run there or did.
+// keepsData reports whether a node has volumes, of services that run there or did. Per-node volumes count only if they
+// are to have backups, and their machine still exists.
 func (s *step) keepsData(id api.NodeID) bool {
-	for a := range s.v.Apps() {
-		for _, dir := range state.Directories(s.v.Volumes(a.Name)) {
-			if dir.Node == id {
-				return true
-			}
+	n, known := s.v.Node(id)
+	gone := known && s.vanished(n)
+	onNode := func(dir state.Directory) bool { return dir.Node == id }
+	for r := range s.v.AllVolumes() {
+		counts := !r.PerNode || !gone && s.needsLastBackup(r)
+		if counts && slices.ContainsFunc(state.Directories([]*api.VolumeRecord{r}), onNode) {
+			return true
 		}
 	}
 	for d := range s.v.DeletedApps() { // it may be restored
-		for _, dir := range d.Directories() {
-			if dir.Node == id {
-				return true
-			}
+		if slices.ContainsFunc(lastingDirectories(d), onNode) {
+			return true
 		}
 	}
 	return false

@@ -284,11 +284,11 @@ func (s *step) shrink(c count, rooms []Room, missing int) {
 	if len(s.plan.Acts) > 0 {
 		return
 	}
-	for _, m := range s.cheapest(ready) {
-		if fits(append(without[:len(without):len(without)], m.ID)) {
-			s.move(m, pools.Unneeded, "", "the others have room for what it runs")
-			return
-		}
+	spare := func(m *pools.Machine) bool { return fits(append(slices.Clip(without), m.ID)) }
+	free, held := s.cheapest(ready)
+	if i := slices.IndexFunc(free, spare); i >= 0 {
+		s.move(free[i], pools.Unneeded, "", "the others have room for what it runs")
+		return
 	}
 	switch {
 	case len(unneeded) > 0:
@@ -296,9 +296,12 @@ func (s *step) shrink(c count, rooms []Room, missing int) {
 		s.plan.Next = fmt.Sprintf("removes %s at %s, because %s", unneeded[0].ID, at.UTC().Format("15:04 UTC"),
 			unneeded[0].Reason)
 	case draining > 0:
-		s.plan.Next = fmt.Sprintf("removes %s", nodes(draining))
+		s.plan.Next = fmt.Sprintf("removes %s%s", nodes(draining), s.backingUp)
 	default:
 		s.plan.Next = fmt.Sprintf("nothing: it needs its %s", nodes(c.eligible))
+		if i := slices.IndexFunc(held, func(h heldMachine) bool { return spare(h.Machine) }); i >= 0 {
+			s.plan.Next = fmt.Sprintf("nothing: it could do without %s, but %s", held[i].ID, held[i].why)
+		}
 	}
 }
 
@@ -314,38 +317,57 @@ func (s *step) drain(unneeded []*pools.Machine, n int) {
 	}
 }
 
-// cheapest returns the machines whose processes are the least work to move, cheapest first. It leaves out those with
-// data that cannot move, and those where a service without volumes would stop answering for a while. Those with data
-// come last, because their services pause.
-func (s *step) cheapest(ready []*pools.Machine) []*pools.Machine {
+// heldMachine is a machine that stays even if the others have room for its processes, and why.
+type heldMachine struct {
+	*pools.Machine
+	why string
+}
+
+// cheapest returns a few machines whose processes are the least work to move, cheapest first. Those with data come
+// last, because their services pause. held has a few of those with data that cannot move, or where a service without
+// volumes would stop answering for a while.
+func (s *step) cheapest(ready []*pools.Machine) (free []*pools.Machine, held []heldMachine) {
 	cost := map[api.NodeID]time.Duration{}
-	var out []*pools.Machine
 	for _, m := range ready {
 		n, ok := s.v.Node(m.ID)
 		if !ok || !n.Eligible() || n.Pool != s.f.Pool || s.runsTasks(m.ID) {
 			continue
 		}
-		total, quiet := time.Duration(0), true
-		for p := range s.v.ProcessesOn(m.ID) {
-			spec, ok := s.v.Spec(p.Release, p.Service)
-			switch {
-			case p.Kind != api.KindService || !ok:
-				total += time.Hour // the drain waits for its end
-			case spec.Pinned():
-				total += dataCost
-			case !spec.Agent:
-				total += time.Second + spec.Drain + spec.Grace
-				quiet = quiet && !spec.Singleton && (spec.Minimum > 0 || s.elsewhere(p))
+		total, outage := s.costOf(m.ID)
+		if why := cmp.Or(outage, s.keptData(m.ID)); why != "" {
+			held = append(held, heldMachine{m, why})
+			continue
+		}
+		cost[m.ID], free = total, append(free, m)
+	}
+	slices.SortStableFunc(free, func(a, b *pools.Machine) int { return cmp.Compare(cost[a.ID], cost[b.ID]) })
+	free = slices.DeleteFunc(free[:min(len(free), triesMax)], func(m *pools.Machine) bool {
+		why := s.stuckData(m.ID)
+		if why != "" {
+			held = append(held, heldMachine{m, why})
+		}
+		return why != ""
+	})
+	return free, held[:min(len(held), triesMax)]
+}
+
+// costOf returns how much work it is to empty a node, and which service would stop answering meanwhile; "" for none.
+func (s *step) costOf(id api.NodeID) (total time.Duration, outage string) {
+	for p := range s.v.ProcessesOn(id) {
+		spec, ok := s.v.Spec(p.Release, p.Service)
+		switch {
+		case p.Kind != api.KindService || !ok:
+			total += time.Hour // the drain waits for its end
+		case spec.Pinned():
+			total += dataCost
+		case !spec.Agent:
+			total += time.Second + spec.Drain + spec.Grace
+			if spec.Singleton || spec.Minimum <= 0 && !s.elsewhere(p) {
+				outage = fmt.Sprintf("%s of app %s would be down while it moves", p.Service, p.App)
 			}
 		}
-		cost[m.ID] = total
-		if quiet {
-			out = append(out, m)
-		}
 	}
-	slices.SortStableFunc(out, func(a, b *pools.Machine) int { return cmp.Compare(cost[a.ID], cost[b.ID]) })
-	out = out[:min(len(out), triesMax)]
-	return slices.DeleteFunc(out, func(m *pools.Machine) bool { return s.holdsData(m.ID) || s.stuckData(m.ID) != "" })
+	return total, outage
 }
 
 // runsTasks reports whether a node has tasks, whose work would be lost.

@@ -86,6 +86,8 @@ type Act struct {
 // Plan is what to do now.
 type Plan struct {
 	Acts []Act
+	// Backups are to be begun, because the machines of their volumes are about to go.
+	Backups []state.BeginVolumeBackup
 	// Next says in a sentence what happens next, and why.
 	Next string
 }
@@ -96,6 +98,10 @@ type step struct {
 	v    *state.View
 	f    *state.Fleet
 	plan Plan
+	// kept has the answers of keptData; nil until one is needed.
+	kept map[api.NodeID]string
+	// backingUp says which backup a drained machine waits for, as the end of a sentence.
+	backingUp string
 }
 
 // Step decides about one pool. If it returns acts, it is to be called again when they are applied.

@@ -1,6 +1,7 @@
 package pools
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -10,32 +11,59 @@ import (
 const (
 	// stuckMax is how long a machine drains before it is kept, if its data cannot leave.
 	stuckMax = 10 * time.Minute
-	// resumeMax is how long a drain waits for a service to run on its moved data. After that, holdsData decides.
+	// resumeMax is how long a drain waits for a service to run on its moved data. After that, keptData decides.
 	resumeMax = 10 * time.Minute
 )
 
-// holdsData reports whether a node has data that a drain would not move: those of deleted apps, of services on every
-// node, and generations that a restore has replaced. What a move has left behind goes with the machine, unless it is
-// the way back.
-func (s *step) holdsData(id api.NodeID) bool {
-	kept := func(g api.Generation) bool { return g.Node == id && !g.Moved && !g.Unfinished }
-	for a := range s.v.Apps() {
-		for _, r := range s.v.Volumes(a.Name) {
-			if r.Current.Node == id && s.v.NoMove(r) != nil || slices.ContainsFunc(r.Older, kept) ||
-				r.Moving() && r.Move.Into.Node == id || r.Restoring() && r.Restore.Into.Node == id ||
-				s.isWayBack(r, id) || s.hasIdleStandby(r, id) {
-				return true
-			}
-		}
+// keptData returns which data keeps a node in its pool, because a drain would not move it; "" for none.
+func (s *step) keptData(id api.NodeID) string {
+	if s.kept == nil {
+		s.kept = s.findKeptData()
 	}
+	return s.kept[id]
+}
+
+// findKeptData is keptData for all nodes.
+func (s *step) findKeptData() map[api.NodeID]string {
+	kept := map[api.NodeID]string{}
 	for d := range s.v.DeletedApps() {
-		for _, dir := range d.Directories() {
-			if dir.Node == id {
-				return true
-			}
+		for _, dir := range lastingDirectories(d) {
+			kept[dir.Node] = fmt.Sprintf("it has data of the deleted app %s, which can still be restored", d.App.Name)
 		}
 	}
-	return false
+	for r := range s.v.AllVolumes() {
+		s.addKeptData(kept, r)
+	}
+	return kept
+}
+
+// addKeptData adds the nodes that one record keeps. What a move has left behind goes with the machine, unless it is the
+// way back.
+func (s *step) addKeptData(kept map[api.NodeID]string, r *api.VolumeRecord) {
+	name := r.Name() + " of app " + string(r.App)
+	for _, g := range r.Older {
+		if !g.Moved && !g.Unfinished || s.isWayBack(r, g.Node) {
+			kept[g.Node] = fmt.Sprintf("it has older data of %s; see: slipway volumes -a %s", name, r.App)
+		}
+	}
+	for _, standby := range r.Standbys {
+		if s.hasIdleStandby(r, standby.Node) {
+			kept[standby.Node] = "it has a standby of " + name + " that is not running"
+		}
+	}
+	if r.Moving() {
+		kept[r.Move.Into.Node] = name + " is moving to it"
+	}
+	if r.Restoring() {
+		kept[r.Restore.Into.Node] = "new data for " + name + " is being loaded on it"
+	}
+	if r.PerNode {
+		if why := s.noLastBackup(r); why != "" {
+			kept[r.Current.Node] = fmt.Sprintf("its volumes of %s cannot be backed up: %s", name, why)
+		}
+	} else if err := s.v.NoMove(r); err != nil {
+		kept[r.Current.Node] = fmt.Sprintf("its data of %s cannot move: %s", name, err.Message)
+	}
 }
 
 // isWayBack reports whether a node has the old copy of moved data, whose service should run on the new one and has not.

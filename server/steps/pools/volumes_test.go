@@ -1,6 +1,7 @@
 package pools
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -91,4 +92,72 @@ func TestAStandbyThatCountsKeepsTheMachine(t *testing.T) {
 	s.becomes(api.Node{ID: "n2"}, pools.Removing)
 	s.Must(state.SetStandby{Database: state.DatabaseOf(s.record()), Standby: 2, Status: api.StandbySync})
 	s.becomes(api.Node{ID: "n2"}, pools.Ready)
+}
+
+// runShipper adds an app with a service that runs on every node, and has started on its volume on n2.
+func (s *shop) runShipper(backups int) {
+	s.t.Helper()
+	key := api.ServiceKey{App: "logs", Service: "shipper"}
+	spec := api.ServiceSpec{Name: key.Service, Agent: true, Backups: backups, Volumes: []api.Volume{{Name: "data", Path: "/data"}}}
+	report := func(status api.ProcessStatus) state.Command {
+		return state.Reporting("n2", map[api.ProcessID]api.ProcessStatus{"p2": status})
+	}
+	s.Must(state.CreateApp{App: api.App{Name: "logs"}}, state.CreateBuild{Build: api.Build{ID: "B2", App: "logs"}},
+		state.CreateRelease{Release: api.Release{ID: "R2", App: "logs", Build: "B2", Services: []api.ServiceSpec{spec}}},
+		state.CreateDeployment{Deployment: api.Deployment{ID: "D2", App: "logs", Release: "R2"}},
+		state.UpdateDeployment{Deployment: api.Deployment{ID: "D2", Status: api.DeploySucceeded, Receipt: &api.Receipt{Verified: true}}},
+		state.SetWant{Key: key, Want: []api.Want{{Release: "R2", Count: 1}}},
+		state.ApplyPlan{Place: []api.Group{{Key: key, Release: "R2", Copies: []api.Copy{{ID: "p2", Slot: 1, Node: "n2"}}}}},
+		report(api.ProcessStatus{State: api.StateRunning, Started: time.Unix(1e9, 0)}),
+		report(api.ProcessStatus{State: api.StateExited, Started: time.Unix(1e9, 0)}))
+	if all := s.View().Volumes("logs"); len(all) != 1 || !all[0].PerNode || len(all[0].Current.Used) == 0 {
+		s.t.Fatalf("the volumes are %+v", all)
+	}
+}
+
+func TestPerNodeVolumesWithoutBackupsGoWithTheMachine(t *testing.T) {
+	s := newShop(t)
+	s.runShipper(-1)
+	s.becomes(api.Node{ID: "n2"}, pools.Removing)
+}
+
+func TestAMachineThatItsProviderEndsDoesNotWaitLongForABackup(t *testing.T) {
+	s := newShop(t)
+	s.runShipper(0)
+	s.Must(state.BeginVolumeBackup{App: "logs", Volume: s.View().Volumes("logs")[0].ID, Backup: "K1"})
+	s.becomes(api.Node{ID: "n2", Ending: "its provider ends it"}, pools.Removing)
+}
+
+// The machine goes and says what it takes with it. If the app comes back, its backup waits for the next node.
+func TestPerNodeVolumesOfADeletedAppGoWithTheMachine(t *testing.T) {
+	s := newShop(t)
+	s.runShipper(0)
+	id := s.View().Volumes("logs")[0].ID
+	s.Must(state.BeginVolumeBackup{App: "logs", Volume: id, Backup: "K1"},
+		state.EndVolumeBackup{App: "logs", Volume: id, Backup: api.VolumeBackup{ID: "K1", Status: api.BackupProved}},
+		state.DeleteApp{App: "logs"}, state.Reap{Apps: []api.AppName{"logs"}})
+	s.becomes(api.Node{ID: "n2"}, pools.Removing)
+	if note := (&step{v: s.View()}).unsavedNote(&pools.Machine{ID: "n2"}); !strings.Contains(note, "shipper of the deleted app logs") {
+		t.Errorf("the reason ends with %q", note)
+	}
+	s.Must(state.UpdateNode{Node: "n2", Draining: new(true)}, state.RemoveNode{Node: "n2"},
+		state.UndeleteApp{App: "logs", Deployment: "D3"})
+	if r, ok := s.View().Volume("logs", id); !ok || r.Current.Node != "" || len(r.Backups) != 1 {
+		t.Errorf("the record is %+v", r)
+	}
+}
+
+func TestAPoolSaysWhatKeepsAMachine(t *testing.T) {
+	s := newShop(t)
+	s.Must(state.DeleteApp{App: "shop"})
+	s.end("p1")
+	s.Must(state.Reap{Apps: []api.AppName{"shop"}})
+	n, _ := s.View().Node("n1")
+	f := &state.Fleet{Pool: n.Pool, Machines: []state.FleetMachine{{Machine: pools.Machine{ID: "n1", Phase: pools.Ready}}}}
+	for missing, want := range []string{"could do without n1, but it has data of the deleted app shop", "it needs its 2 nodes"} {
+		decision := &step{v: s.View(), f: f, Input: Input{Missing: func(Trial) (int, error) { return missing, nil }}}
+		if decision.shrink(decision.count(), nil, 0); !strings.Contains(decision.plan.Next, want) {
+			t.Errorf("next: %s; want %q", decision.plan.Next, want)
+		}
+	}
 }

@@ -29,6 +29,7 @@ const app api.AppName = "shop"
 //	        [timer=<word>]          a timer, as @hourly, of the service "web"; a run takes as long as task= says
 //	        [canary=(5,50,10s)]     the clients of "web" move share by share
 //	        [volume] [overlap]      the services have a volume; a new copy may start beside the old one all the same
+//	        [backups]               after volume: it is to have backups, which the test itself must end
 //	        [watch=<seconds>]       how long a new copy must run before it is ready; 0 is the default of a manifest.
 //	                                Without it, 2 for services other than "web", which have no health check
 //	        [docker=<restart>]      the services run as under Docker
@@ -199,7 +200,7 @@ func (r *Rack) release(t *testing.T, name string, args []datadriven.CmdArg) {
 			base.Docker = api.Restart(a.Vals[0])
 		case "watch":
 			base.Watch = api.Seconds(number(t, a.Vals[0]))
-		case "idle", "agent", "singleton", "volume", "overlap":
+		case "idle", "agent", "singleton", "volume", "backups", "overlap":
 			switchOn(&base, a.Key)
 		default:
 			count := number(t, a.Vals[0])
@@ -254,6 +255,8 @@ func switchOn(spec *api.ServiceSpec, option string) {
 		spec.Singleton = true
 	case "volume":
 		spec.Volumes, spec.Backups = []api.Volume{{Name: "data", Path: "/data"}}, -1 // nothing takes backups here
+	case "backups":
+		spec.Backups = 0
 	case "overlap":
 		spec.Overlap = true
 	}
