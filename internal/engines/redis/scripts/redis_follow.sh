@@ -9,10 +9,10 @@ while :; do
 	if info=$("$client" info) && has master_link_status:up; then
 		has aof_rewrite_in_progress:0 && has aof_rewrite_scheduled:0 && has aof_last_bgrewrite_status:ok && break
 		has aof_rewrite_in_progress:1 || has aof_last_bgrewrite_status:ok || failed=$((failed + 1))
-		test $failed -lt 10 || give_up 'the data have arrived, but the server cannot write them to its disk; see its log'
+		test $failed -lt 100 || give_up 'the data have arrived, but the server cannot write them to its disk; see its log'
 	fi
 	n=$((n + 1))
-	test $n -lt 600 || give_up 'the data did not arrive within 10 minutes'
-	sleep 1
+	test $n -lt 6000 || give_up 'the data did not arrive within 10 minutes'
+	sleep 0.1
 done
 "$client" replicaof no one >/dev/null

@@ -15,7 +15,7 @@ lasting=$(printf '%s\n' "$checked" | awk '/ keys read$/ { n += $2; seen = 1 } /^
 "$server" --port 6390 --protected-mode no --dir "$d" --save '' --appendonly no --daemonize yes --pidfile "$d/pid" \
 	--repl-diskless-sync-delay 0 --logfile "$d/log" "$@" >/dev/null || exit 1
 until test "$("$client" -p 6390 ping 2>/dev/null)" = PONG; do
-	sleep 1
+	sleep 0.1
 	# A server that has ended stays a zombie, because the first process of the container does not wait for it.
 	test -e "$d/pid" && grep -qs '^State:[[:space:]]*[RSDT]' "/proc/$(cat "$d/pid")/status" && continue
 	! grep -qE 'Fatal error loading|no matching module' "$d/log" || refuse "$(tail -n 3 "$d/log")"
