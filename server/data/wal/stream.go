@@ -186,6 +186,12 @@ func (s *stream) received() lsn { return s.stored.at + s.wal.size }
 // current reports whether the stream follows the WAL that the server writes now.
 func (s *stream) current() bool { return len(s.overlap) == 0 && s.timeline == s.server.path.last() }
 
+// justCaughtUp reports whether all WAL from before the stream began has arrived, but is not stored. Base backups and
+// restore points wait for that, so it is stored without waiting for the next tick.
+func (s *stream) justCaughtUp() bool {
+	return s.current() && s.stored.at < s.server.flushed && s.received() >= s.server.flushed
+}
+
 func (s *stream) judge(report func(error)) {
 	switch {
 	case !s.current():
@@ -203,7 +209,7 @@ func (s *stream) handle(ctx context.Context, data []byte) error {
 		if err == nil {
 			err = s.accept(x)
 		}
-		if err != nil || !s.wal.full() {
+		if err != nil || !s.wal.full() && !s.justCaughtUp() {
 			return err
 		}
 		return s.storeNew(ctx)
