@@ -74,6 +74,11 @@ type Backup struct {
 	Offloaded bool `json:"offloaded,omitzero" since:"14"`
 }
 
+// AwaitsProof reports whether the backup is complete and usable, and the rack has yet to finish its first test.
+func (b *Backup) AwaitsProof() bool {
+	return b.Status == BackupUntried && b.Reason == ReasonProofFollows
+}
+
 // OnlyInBucket reports whether the servers keep no copy of the backup.
 func (b *Backup) OnlyInBucket() bool { return b.Offloaded && b.Elsewhere != "" }
 

@@ -20,6 +20,8 @@ const (
 	ReasonWentBack Reason = "went_back"
 	// ReasonUnsaved means that nothing was restored, because the backup before the restore has failed.
 	ReasonUnsaved Reason = "unsaved"
+	// ReasonProofFollows is for the untried backup that a restore has made first. The rack tests it after the switch.
+	ReasonProofFollows Reason = "proof_follows"
 	// ReasonMoving is for the pause of an app whose database moves to or from AWS.
 	ReasonMoving Reason = "moving"
 	// ReasonNoSuchObject is for a name that nothing has; see Error.Object.

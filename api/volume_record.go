@@ -134,6 +134,9 @@ type Generation struct {
 	Moved bool `json:"moved,omitempty" since:"12"`
 	// Retained means that an automatic restore replaced it. It stays until a user deletes it or removes its node.
 	Retained bool `json:"retained,omitzero" since:"14"`
+	// Unproved is the backup of its data that the restore which replaced it has made, until that passes its test. As long
+	// as it is set, only a user can delete the generation.
+	Unproved BackupID `json:"unproved,omitzero" since:"16"`
 }
 
 // Source returns the words for what a generation was filled from; "" if it began empty.

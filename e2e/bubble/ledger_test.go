@@ -14,6 +14,7 @@ import (
 
 	"slipway/api"
 	"slipway/internal/engines"
+	"slipway/internal/engines/engine"
 	"slipway/runtime/fake"
 )
 
@@ -39,6 +40,9 @@ type ledger struct {
 	crashing string
 	// dumpFailsAfter makes each dump fail, unless it is 0.
 	dumpFailsAfter time.Duration
+	// proofsTake is how long the load of each proof takes. With proofsFail, the server then refuses the dump.
+	proofsTake time.Duration
+	proofsFail bool
 	// loginsTake is how long a database takes to change its logins. If it stops meanwhile, the change fails.
 	loginsTake time.Duration
 	// atAWS has the rows of shop's database at AWS.
@@ -275,6 +279,19 @@ const (
 	dumpEnd = "\\.\n-- abc end: complete\n"
 )
 
+// refusesProof plays the load of a dump, if a process is that of a proof.
+func (l *ledger) refusesProof(ctx context.Context, c *container, p *fake.Process) (fails bool) {
+	if c.Run == nil || c.Run.Backup == "" {
+		return false
+	}
+	var takes time.Duration
+	l.with(func() { takes, fails = l.proofsTake, l.proofsFail })
+	if takes > 0 {
+		awaitSignal(ctx, p, takes)
+	}
+	return fails
+}
+
 // command plays the tools of Postgres.
 func (l *ledger) command(ctx context.Context, c *container, p *fake.Process) int {
 	tools, script := engines.Of("postgres").Tools(), p.Args[len(p.Args)-1]
@@ -308,6 +325,9 @@ func (l *ledger) command(ctx context.Context, c *container, p *fake.Process) int
 		rows, whole := strings.CutSuffix(strings.TrimPrefix(string(dump), dumpHead), dumpEnd)
 		if !whole || c.Run == nil && awaitSignal(ctx, p, dumpTime) { // proofs and rehearsals take no time
 			return 1
+		}
+		if l.refusesProof(ctx, c, p) {
+			return engine.ExitRefused
 		}
 		l.with(func() { c.store("ledger", rows) })
 	case tools.Logins:

@@ -145,7 +145,7 @@ func (v *View) NoAppBackup(a *api.App, clone api.AppName) *api.Error {
 // BackupsRunning returns the backups of the data of an app that have not ended, beside which no other can begin.
 func (v *View) BackupsRunning(app api.AppName) (all []api.BackupID) {
 	for b := range v.BackupsOpen() {
-		if b.App == app {
+		if b.App == app && b.Status == api.BackupRunning {
 			all = append(all, b.ID)
 		}
 	}

@@ -50,7 +50,7 @@ func (v *View) AllBackups() iter.Seq[*api.Backup] { return table.Values(v.backup
 // Backup returns a backup by its BackupName.
 func (v *View) Backup(name string) (*api.Backup, bool) { return table.Get(v.backups, name) }
 
-// BackupsOpen iterates over the backups that are being made or tried again.
+// BackupsOpen iterates over the backups that are being made or tried again, or await their proof.
 func (v *View) BackupsOpen() iter.Seq[*api.Backup] { return table.Joined(v.backupsOpen, "", v.backups) }
 
 // saveBackup stores a backup.
@@ -58,7 +58,7 @@ func (c *change) saveBackup(b api.Backup) {
 	c.older().explainBackup(&b)
 	key := BackupName(&b)
 	put(c, &c.backups, key, &b)
-	set(c, &c.backupsOpen, b.Status == api.BackupRunning, key, key)
+	set(c, &c.backupsOpen, b.Status == api.BackupRunning || b.AwaitsProof(), key, key)
 	c.changes.MarkApp(b.App)
 }
 
@@ -89,14 +89,17 @@ func (c *change) putBackup(b api.Backup) *api.Error {
 		b.Elsewhere = old.Elsewhere
 	}
 	if b.Status != api.BackupRunning {
-		if !again || old.Status != api.BackupRunning {
+		if !again || old.Status != api.BackupRunning && !old.AwaitsProof() {
 			return api.Errorf(api.CodeConflict, "backup %s does not run", b.ID)
 		}
 		if b.Keep == 0 && !c.older().backupsShareOneLimit() {
 			b.Keep = c.backupLimit(a, b.Resource)
 		}
 		c.saveBackup(b)
-		if !b.Interim || !b.Status.Kept() { // hundreds of events a day would push out all others
+		if b.Status == api.BackupProved {
+			c.releaseProved(&b)
+		}
+		if (!b.Interim || !b.Status.Kept()) && !b.AwaitsProof() { // hundreds of events a day would push out others
 			c.event("backup."+string(b.Status), b.App, string(b.Resource), b.Message)
 		}
 		c.forgetOldBackups(a, &b)

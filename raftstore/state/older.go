@@ -298,6 +298,10 @@ func (o older) onlyDataLocksProtectCopies() bool { return o < FormatV07 }
 // A restore of a database or of whole volumes goes ahead even if the backup that was to precede it cannot be made.
 func (o older) restoresGoAheadUnsaved() bool { return o < FormatV07 }
 
+// A restore loads nothing until the backup that precedes it has ended, with its proof. The generation that it replaces
+// expires whatever the result of that proof is.
+func (o older) restoresAwaitProofs() bool { return o < FormatV07 }
+
 // The strays of an ended copy stay on record after a new volume has taken them.
 func (o older) takenStraysStay() bool { return o < FormatV07 }
 

@@ -92,7 +92,7 @@ func (v *View) appHolder(a *api.App, kind api.OperationKind) (api.OperationID, s
 			}
 		}
 	case api.OpBackup:
-		for _, id := range v.BackupsRunning(a.Name) {
+		for _, id := range v.BackupsUnfinished(a.Name) {
 			return api.OperationID(id), fmt.Sprintf("backup %s is being made", id)
 		}
 	case api.OpJob:

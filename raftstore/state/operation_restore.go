@@ -8,8 +8,8 @@ import (
 	"slipway/api"
 )
 
-// A restore needs no client after its first command. It waits for the backup of the data that it
-// replaces, is loaded, waits for the users of the data, and comes into use.
+// A restore needs no client after its first command. It is loaded, waits for the backup of the data that it
+// replaces and for the users of that data, and comes into use.
 type (
 	// BeginOwnedRestore begins one of three restores, which a new leader begins anew. With Save, it also begins a backup
 	// with that ID of what the restore replaces; Parts is then as in BeginAppBackup. It returns the ID of the operation.
@@ -241,7 +241,14 @@ func (v *View) Loads(r *api.VolumeRecord) bool {
 		return false
 	}
 	status, _ := v.Saved(r)
-	return status != api.BackupRunning && v.NoWayBack(r) == ""
+	return (status != api.BackupRunning || v.loadsBesideDump(r)) && v.NoWayBack(r) == ""
+}
+
+// loadsBesideDump reports whether a restore may be loaded while its own backup is being made. That of one database may,
+// because loading changes nothing that the dump reads, and a new leader resumes a dump by itself.
+func (v *View) loadsBesideDump(r *api.VolumeRecord) bool {
+	return r.Restore.Kind() == api.OpRestore && r.Restore.Files == nil && r.Restore.Set == "" && !v.OwesBackup(r) &&
+		!v.older().restoresAwaitProofs()
 }
 
 // NoWayBack returns why a restore must fail: the backup before it has. It returns "" if the restore may go on.
@@ -289,13 +296,17 @@ func (cmd RetryRestore) apply(c *change) *api.Error {
 	return nil
 }
 
-// NoSwitch returns what a restore that is Filled waits for: another part, or a user of the data of any part.
+// NoSwitch returns what a restore that is Filled waits for: another part, its backup, or a user of any part's data.
 func (v *View) NoSwitch(r *api.VolumeRecord) *api.Blocker {
 	parts := append(v.fellows(r), r)
 	for _, part := range parts {
 		if !part.Restore.Filled {
 			return &api.Blocker{Text: fmt.Sprintf("the data of %s is being loaded", part.Name())}
 		}
+	}
+	if status, _ := v.Saved(r); (status == api.BackupRunning || v.NoWayBack(r) != "") && v.loadsBesideDump(r) {
+		id := r.Restore.Course.Before
+		return &api.Blocker{Kind: api.OpBackup, ID: api.OperationID(id), Text: fmt.Sprintf("backup %s is not stored", id)}
 	}
 	for _, part := range parts {
 		if b := v.Blocker(part.Restore.Kind(), part); b != nil && !v.older().restoresSwitchAtOnce() {

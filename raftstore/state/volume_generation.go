@@ -92,7 +92,7 @@ func (c *change) use(r *api.VolumeRecord, g api.Generation, reason string) {
 		}
 		r.Older = slices.Insert(r.Older, 0, old)
 	}
-	g.Until, g.Moved, g.Retained = time.Time{}, false, false
+	g.Until, g.Moved, g.Retained, g.Unproved = time.Time{}, false, false, ""
 	r.Current = c.inUseFromNow(r, g)
 	c.saveVolume(*r)
 }

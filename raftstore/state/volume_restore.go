@@ -154,6 +154,7 @@ func (cmd EndRestore) apply(c *change) *api.Error {
 func (c *change) useRestored(r *api.VolumeRecord) {
 	into := r.Restore.Into
 	r.Current.Retained = CourseOf(r).Automatic // use moves it to the older generations
+	c.keepUntilProved(r)
 	r.Restore.Status, r.Restore.Ended = api.RestoreDone, c.at
 	c.announceUse(r)
 	c.endHistory(r)

@@ -90,7 +90,8 @@ func (s *search) backupDeadline(a *api.App, k api.ServiceKey, last time.Time) ti
 // lastBackups returns the backup that was made or tried last, and the newest proved one. all is sorted from new to old.
 func lastBackups(all []*api.Backup, now time.Time) (last, proved *api.Backup) {
 	for _, b := range all {
-		if b.Status != api.BackupRunning && (last == nil || b.Ended.After(last.Ended) && !state.FromFuture(b.Ended, now)) {
+		ended := b.Status != api.BackupRunning && !b.AwaitsProof()
+		if ended && (last == nil || b.Ended.After(last.Ended) && !state.FromFuture(b.Ended, now)) {
 			last = b
 		}
 		if b.Status == api.BackupProved && proved == nil {

@@ -14,6 +14,7 @@ var lossWords = map[string]string{"lost": "lost", "missing": "missing", "away": 
 func (s *search) volumes(a *api.App) {
 	for _, r := range s.v.Volumes(a.Name) {
 		s.returnedData(r)
+		s.unsavedData(r)
 		loss := s.v.LossOf(r)
 		if loss == nil {
 			continue

@@ -43,3 +43,29 @@ func (s *search) returnedData(r *api.VolumeRecord) {
 		})
 	}
 }
+
+// unsavedData finds the data that a restore has replaced, and whose backup has not passed its test.
+func (s *search) unsavedData(r *api.VolumeRecord) {
+	for _, g := range r.Older {
+		if g.Unproved == "" || g.Unfinished {
+			continue
+		}
+		name := s.v.VolumeName(r)
+		t := api.Trouble{
+			Kind: api.TroubleVolume, App: r.App, Object: fmt.Sprintf("%s/%d", name, g.Number), State: "unsaved",
+			Since:    g.Left(),
+			Summary:  fmt.Sprintf("the data that a restore replaced in %s has no proved backup", r.Name()),
+			Evidence: []string{fmt.Sprintf("backup %s was deleted", g.Unproved)},
+			Advice: fmt.Sprintf("The replaced data stays on node %s until you delete it with the command below. "+
+				"To go back to it, run: %s", g.NodeName, api.RevertCommand(r.App, name, g.Number)),
+			Next: []string{command(r.App, "volumes", "prune", name, "--generation", fmt.Sprint(g.Number))},
+		}
+		if b, ok := s.v.Backup(fmt.Sprintf("%s/%s", r.Key(), g.Unproved)); ok {
+			if b.Status == api.BackupRunning || b.AwaitsProof() {
+				continue
+			}
+			t.Evidence = []string{fmt.Sprintf("backup %s %s%s", b.ID, backupResult(b.Status), AfterColon(b.Message))}
+		}
+		s.add(t)
+	}
+}

@@ -117,6 +117,8 @@ func (s CLI) generationRows(v *api.VolumeStatus) (rows [][]string) {
 			add(g, "being deleted")
 		case g.Retained:
 			add(g, "kept until you prune it or remove its node")
+		case g.Unproved != "":
+			add(g, "kept until backup "+string(g.Unproved)+" is proved, or you prune it")
 		default:
 			add(g, "kept until "+g.Until.UTC().Format("2006-01-02 15:04")+" UTC")
 		}

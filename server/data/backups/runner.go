@@ -84,6 +84,10 @@ func (r *Runner) Run(ctx context.Context) error {
 		term.Each(ctx, r.cfg.Store, term.Work[string, *api.VolumeRecord]{
 			Wanted: restores, Do: r.runRestore, Failed: "restore not recorded", Log: r.cfg.Log,
 		})
+	}, func(ctx context.Context) {
+		term.Each(ctx, r.cfg.Store, term.Work[api.BackupID, *api.Backup]{
+			Wanted: proofs, Do: r.runProof, Failed: "proof not recorded", Log: r.cfg.Log,
+		})
 	})()
 	term.Each(ctx, r.cfg.Store, term.Work[api.BackupID, *api.Backup]{
 		Wanted: backups, Do: r.runBackup, Failed: "backup not recorded", Log: r.cfg.Log,
@@ -95,12 +99,25 @@ func (r *Runner) Run(ctx context.Context) error {
 func backups(v *state.View) map[api.BackupID]*api.Backup {
 	all := map[api.BackupID]*api.Backup{}
 	for b := range v.BackupsOpen() {
-		all[b.ID] = b
+		if b.Status == api.BackupRunning {
+			all[b.ID] = b
+		}
 	}
 	return all
 }
 
-// runBackup makes a backup, unless it exists already, and verifies it.
+// proofs returns the backups that restores have left untested, and whose turn has come.
+func proofs(v *state.View) map[api.BackupID]*api.Backup {
+	all := map[api.BackupID]*api.Backup{}
+	for b := range v.BackupsOpen() {
+		if b.AwaitsProof() && v.ProofBlocker(b) == nil {
+			all[b.ID] = b
+		}
+	}
+	return all
+}
+
+// runBackup makes a backup, unless it exists already, and verifies it, unless a restore is waiting for it.
 func (r *Runner) runBackup(ctx context.Context, asked *api.Backup) error {
 	b := *asked
 	if r.pointForClone(ctx, &b) {
@@ -109,15 +126,31 @@ func (r *Runner) runBackup(ctx context.Context, asked *api.Backup) error {
 	if b.Digest == "" {
 		if err := panics.Catch(ctx, func() error { return r.createWhenServed(ctx, &b) }); err != nil {
 			b.Status, b.Message, b.Digest = api.BackupFailed, err.Error(), ""
-		} else if err := r.put(ctx, b); err != nil { // so that a new leader only has to verify it
+			return r.end(ctx, b)
+		}
+		if r.cfg.Store.View().ProofMayFollow(&b) {
+			b.Status, b.Reason, b.Message = api.BackupUntried, api.ReasonProofFollows, "it is tested after the restore"
+			return r.end(ctx, b)
+		}
+		if err := r.put(ctx, b); err != nil { // so that a new leader only has to verify it
 			return err
 		}
 	}
-	if b.Status == api.BackupRunning {
-		if err := r.turns.Take(ctx, func() error { return r.verify(ctx, &b) }); err != nil {
-			return err
-		}
+	return r.runProof(ctx, &b)
+}
+
+// runProof verifies a backup whose dump is stored, and records the result.
+func (r *Runner) runProof(ctx context.Context, stored *api.Backup) error {
+	b := *stored
+	b.Reason = ""
+	if err := r.turns.Take(ctx, func() error { return r.verify(ctx, &b) }); err != nil {
+		return err
 	}
+	return r.end(ctx, b)
+}
+
+// end records the status of a backup.
+func (r *Runner) end(ctx context.Context, b api.Backup) error {
 	b.Ended = r.cfg.Now()
 	r.cfg.Log.Info("backup ended", "app", b.App, "resource", b.Resource, "backup", b.ID, "status",
 		b.Status, "message", b.Message)

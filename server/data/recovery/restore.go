@@ -88,6 +88,9 @@ func (f *Found) interruptVolumes() {
 // interruptBackups ends the backups of databases that are being made or tried.
 func (f *Found) interruptBackups() {
 	for b := range f.State.View().BackupsOpen() {
+		if b.AwaitsProof() { // it is complete, and the restored rack tests it
+			continue
+		}
 		ended := *b
 		ended.Status, ended.Message, ended.Ended = api.BackupUntried, interrupted, time.Now()
 		if b.Elsewhere == "" { // it must not push out one that is there

@@ -14,10 +14,13 @@ func ofDump(v *state.View, b *api.Backup) api.Operation {
 		ID: api.OperationID(b.ID), Kind: api.OpBackup, App: b.App, Object: string(b.Resource), Author: b.Author,
 		Created: b.Created, Summary: "back up " + string(b.Resource),
 	}
-	if b.Status != api.BackupRunning {
+	if b.Status != api.BackupRunning && !b.AwaitsProof() {
 		return ended(op, b.Ended, b.Status.Kept(), b.Message, b.Reason)
 	}
 	op.Step, op.Steps, op.Doing = 2, 2, "proving the dump"
+	if b.AwaitsProof() {
+		return going(op, v.ProofBlocker(b))
+	}
 	if b.Digest != "" {
 		return going(op, nil)
 	}

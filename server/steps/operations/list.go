@@ -134,7 +134,7 @@ func (l *list) addData(a *api.App) {
 
 // addBackups adds the backups of an app. One of the whole app stands for its parts.
 func (l *list) addBackups(a *api.App) {
-	if l.since.IsZero() && len(l.v.BackupsRunning(a.Name)) == 0 {
+	if l.since.IsZero() && len(l.v.BackupsUnfinished(a.Name)) == 0 {
 		return
 	}
 	for _, b := range l.v.AppBackups(a.Name) {
