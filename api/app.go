@@ -317,6 +317,11 @@ type Release struct {
 	Steady bool `json:"steady,omitzero" since:"13"`
 	// Updates is set if the rack looks for new images while the release is active.
 	Updates *Updates `json:"updates,omitempty" since:"13"`
+	// AfterFailure is the Sequence of the app's last deployment that had failed when the release was made. The release
+	// may have changes that later deployments have tried, but has those of earlier ones only if a user set them again.
+	AfterFailure uint64 `json:"after_failure,omitzero" since:"16"`
+	// SkipsHooks means that a later build has migrated the app's data, so its before-promote hooks do not run.
+	SkipsHooks bool `json:"skips_hooks,omitzero" since:"16"`
 }
 
 // HasResource reports whether the release has a resource, in the rack or at AWS.

@@ -181,6 +181,33 @@ type ReleaseInfo struct {
 	// FailedCommit is the newest commit that the app follows, if that has failed and the app still runs older code.
 	// Lists of releases leave it out.
 	FailedCommit *Commit `json:"failed_commit,omitempty"`
+	// Next is what the next release starts from. Only the newest release has it, and only if something is not live.
+	// Lists of releases leave it out.
+	Next *NextRelease `json:"next,omitempty"`
+}
+
+// NextRelease is what the next release of an app starts from: what is live, plus the saved changes that were never
+// tried.
+type NextRelease struct {
+	Build    BuildID  `json:"build,omitempty"`
+	EnvNames []string `json:"env,omitempty"`
+	// NotLive are the variables that differ from those of the active release.
+	NotLive []ValueDiff `json:"not_live,omitempty"`
+	// Failed are the recent changes that it leaves out because they did not go live, newest first.
+	Failed []FailedVariables `json:"failed,omitempty"`
+	// FailedBuild is the number of the release that was deployed last, if it did not go live and had another build.
+	FailedBuild int `json:"failed_build,omitzero"`
+	// Outdated means that the newest release was saved with something that has failed since. Promoting it deploys a new
+	// release without that.
+	Outdated bool `json:"outdated,omitzero"`
+}
+
+// FailedVariables are the changes of variables in a release that did not go live.
+type FailedVariables struct {
+	Number  int         `json:"number"`
+	Changes []ValueDiff `json:"changes"`
+	// CanPromote means that the release is newer than the active one, so that it can be tried again.
+	CanPromote bool `json:"can_promote,omitzero"`
 }
 
 // BuildInfo describes a build.

@@ -9,11 +9,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"slipway/api"
+	"slipway/source/compose"
 )
 
 // checkout remembers the values that a directory's env files had when it was last deployed, so that a value which was
@@ -23,12 +26,18 @@ type checkout struct {
 	home, dir string
 	// idFile is in the git directory, if there is one. A new clone at the same path lacks it, and so has no history.
 	idFile string
+	// failed are the app's releases whose deployment has failed, and env has its variables.
+	failed []api.ReleaseID
+	env    map[string]string
 }
 
 // deployedValues is the record of one checkout and one app.
 type deployedValues struct {
 	Salt   string            `json:"salt"`
 	Hashes map[string]string `json:"hashes"` // by name
+	// Release is the one that got the values. Before has the hashes that they replaced, or "" if there was none.
+	Release api.ReleaseID     `json:"release,omitempty"`
+	Before  map[string]string `json:"before,omitempty"`
 }
 
 // openCheckout returns the checkout of a directory; nil if the user has no directory for its records.
@@ -61,19 +70,41 @@ func (c *checkout) load(app api.AppInfo) (d deployedValues) {
 	if err != nil || json.Unmarshal(text, &d) != nil || d.Salt == "" || d.Hashes == nil {
 		return deployedValues{Salt: rand.Text(), Hashes: map[string]string{}}
 	}
+	if slices.Contains(c.failed, d.Release) {
+		d.forgetLost(c.env)
+	}
 	return d
 }
 
+// forgetLost takes back the values that the app has not kept because their deployment failed. They then count as
+// changed in the checkout again, and the next deployment brings them once more.
+func (d deployedValues) forgetLost(env map[string]string) {
+	sent := maps.Clone(d.Hashes)
+	for key, hash := range d.Before {
+		name := strings.TrimPrefix(key, compose.InFile)
+		switch {
+		case d.hash(name, env[name]) == sent[name]:
+		case hash == "":
+			delete(d.Hashes, key)
+		default:
+			d.Hashes[key] = hash
+		}
+	}
+}
+
 // remember adds the values that the checkout has now to the record for an app.
-func (c *checkout) remember(app api.AppInfo, values map[string]string) error {
+func (c *checkout) remember(app api.AppInfo, release api.ReleaseID, values map[string]string) error {
 	if _, err := os.Stat(c.idFile); c.idFile != "" && err != nil {
 		if err := os.WriteFile(c.idFile, []byte(rand.Text()+"\n"), 0o600); err != nil {
 			return err
 		}
 	}
 	d := c.load(app)
+	d.Release, d.Before = release, map[string]string{}
 	for name, value := range values {
-		d.Hashes[name] = d.hash(name, value)
+		if hash := d.hash(name, value); hash != d.Hashes[name] {
+			d.Before[name], d.Hashes[name] = d.Hashes[name], hash
+		}
 	}
 	text, err := json.Marshal(d)
 	if err := cmp.Or(err, os.MkdirAll(c.home, 0o700)); err != nil {

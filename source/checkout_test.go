@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/source/compose"
 )
 
 func TestACheckoutRemembersItsValues(t *testing.T) {
@@ -24,7 +25,7 @@ func TestACheckoutRemembersItsValues(t *testing.T) {
 	}
 	c, shop := clone(), api.AppInfo{Name: "shop", Created: time.Unix(1, 0)}
 	for _, values := range []map[string]string{{"PASS": "hunter2"}, {"OTHER": "1"}} {
-		if err := c.remember(shop, values); err != nil {
+		if err := c.remember(shop, "R1", values); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -44,4 +45,32 @@ func TestACheckoutRemembersItsValues(t *testing.T) {
 		t.Errorf("the checkout has %v: %v", files, err)
 	}
 	expect("a new clone at the same path", clone(), shop, "hunter2", false, false)
+}
+
+// TestACheckoutSendsAValueAgainIfItsDeploymentFailed: the app is back at its old value, which is no change by somebody
+// else.
+func TestACheckoutSendsAValueAgainIfItsDeploymentFailed(t *testing.T) {
+	shop := api.AppInfo{Name: "shop"}
+	for _, c := range []struct {
+		name, inApp, want string
+		failed            []api.ReleaseID
+	}{
+		{"rolled back by a user", "old", "new", nil},
+		{"failed", "old", "old", []api.ReleaseID{"R2"}},
+		{"failed, and the app has kept the value", "new", "new", []api.ReleaseID{"R2"}},
+	} {
+		here := &checkout{home: t.TempDir(), dir: "/shop"}
+		for i, value := range []string{"old", "new"} {
+			values := map[string]string{"PASS": value, compose.InFile + "PASS": value}
+			if err := here.remember(shop, []api.ReleaseID{"R1", "R2"}[i], values); err != nil {
+				t.Fatal(err)
+			}
+		}
+		here.failed, here.env = c.failed, map[string]string{"PASS": c.inApp}
+		for _, key := range []string{"PASS", compose.InFile + "PASS"} {
+			if same, _ := here.load(shop).had(key, c.want); !same {
+				t.Errorf("%s: the last deployment did not have %s=%s", c.name, key, c.want)
+			}
+		}
+	}
 }

@@ -53,6 +53,7 @@ func readCompose(ctx context.Context, s Terminal, r Request, file string) (m Man
 		here = openCheckout(o.Shell, r.Dir, o.Git)
 	}
 	if here != nil {
+		here.failed, here.env = newest.Failed, newest.Env
 		o.Had = here.load(newest.App).had
 	}
 	app, err := compose.Read(ctx, o)
@@ -231,15 +232,17 @@ func (m ManifestFile) AddVariables(
 	return nil
 }
 
-// RememberVariables records the values that the checkout has, after its build has succeeded.
-func (m ManifestFile) RememberVariables(ctx context.Context, rack *client.Client, app api.AppName) error {
+// RememberVariables records the values that the checkout has, after its build has made a release.
+func (m ManifestFile) RememberVariables(
+	ctx context.Context, rack *client.Client, app api.AppName, release api.ReleaseID,
+) error {
 	if m.checkout == nil || len(m.Compose.Offered) == 0 {
 		return nil
 	}
 	info, err := rack.App(ctx, app)
 	if err == nil {
 		// With a read-only home, as in some CI jobs, each deployment is the checkout's first, which overwrites nothing.
-		_ = m.checkout.remember(info, m.Compose.Offered)
+		_ = m.checkout.remember(info, release, m.Compose.Offered)
 	}
 	return err
 }

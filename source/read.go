@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +42,8 @@ type Release struct {
 	Env          map[string]string
 	// App is empty if the app does not exist, or if no checkout is deployed.
 	App api.AppInfo `json:"-"`
+	// Failed are the releases whose deployment has failed or was cancelled.
+	Failed []api.ReleaseID `json:"-"`
 }
 
 // ErrComposeFlags is in the error for flags that only Compose files take.
@@ -87,18 +90,33 @@ func (r *Request) Ask(ctx context.Context, rack *client.Client) (err error) {
 		if err != nil {
 			return Release{}, err
 		}
-		env, err := rack.EnvWithFileValues(ctx, app, string(release.ID))
+		env, err := rack.EnvWithFileValues(ctx, app, "")
 		if err != nil {
 			return Release{}, err
 		}
-		info, err := rack.App(ctx, app)
-		return Release{ID: string(release.ID), Manifest: release.Manifest, Env: env, App: info}, err
+		info, err1 := rack.App(ctx, app)
+		failed, err2 := failedReleases(ctx, rack, app)
+		return Release{ID: string(release.ID), Manifest: release.Manifest, Env: env, App: info, Failed: failed},
+			cmp.Or(err1, err2)
 	}
 	r.Known, err = rack.Manifest(ctx, app)
 	if api.CodeOf(err) == api.CodeNotFound {
 		return nil
 	}
 	return err
+}
+
+// failedReleases returns the releases of an app whose last deployment has failed or was cancelled.
+func failedReleases(ctx context.Context, rack *client.Client, app api.AppName) (failed []api.ReleaseID, err error) {
+	all, err := rack.Deployments(ctx, app)
+	seen := map[api.ReleaseID]bool{}
+	for _, d := range all {
+		if !seen[d.Release] && (d.Cancel || d.Status == api.DeployFailed || d.Status == api.DeployRollingBack) {
+			failed = append(failed, d.Release)
+		}
+		seen[d.Release] = true
+	}
+	return failed, err
 }
 
 // local reports whether the source is a working directory, so that git and the user's variables apply to it.

@@ -29,7 +29,8 @@ func (c *Client) DiffReleases(
 	}))
 }
 
-// Env returns the environment of a release, and the release's ID; "" means the newest.
+// Env returns the environment of a release, and the release's ID. "" means the environment that the next release starts
+// from: that of the newest release, without the changes that have failed to deploy.
 func (c *Client) Env(ctx context.Context, app api.AppName, release string) (map[string]string, api.ReleaseID, error) {
 	r, err := c.rpc.GetEnv(ctx, &pb.ObjectRequest{App: string(app), Id: release})
 	env := r.GetEnv()
@@ -48,7 +49,7 @@ func (c *Client) EnvWithFileValues(ctx context.Context, app api.AppName, release
 	return env, pb.FromError(err)
 }
 
-// NewestRelease as EnvChange.Parent means the newest release, whichever one is active.
+// NewestRelease as EnvChange.Parent means the newest build, unless that has failed to deploy.
 const NewestRelease = "newest"
 
 // EnvChange is a change of an environment.
@@ -63,9 +64,10 @@ type EnvChange struct {
 	// Build is the build of the new release; "" means that of its parent.
 	Build api.BuildID
 	// Parent is the release, by its ID or number, from which the new one takes its build and environment, apart from
-	// the changes. NewestRelease means the newest one. "" takes the build that was deployed last, and the environment
-	// of the newest release. This is for a variable that is set and promoted at once: a newer build that waits for its
-	// promotion is not deployed with it, but does get the change.
+	// the changes. Without such a release, the change builds on the live variables and the saved ones that were never
+	// tried. NewestRelease then takes a build that waits for its promotion. "" takes the build that was deployed last.
+	// This is for a variable that is set and promoted at once: the newer build is not deployed with it, but does get the
+	// change.
 	Parent string
 }
 

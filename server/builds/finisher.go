@@ -92,12 +92,13 @@ func (f *Finisher) finishBuild(ctx context.Context, b *api.Build, images map[api
 	if b.Options.OnlyImages() {
 		return f.finishFetch(ctx, b, images)
 	}
-	base := &api.Release{App: b.App}
-	if newest, ok := releases.Newest(f.Store.View(), b.App); ok {
-		base = newest
-	}
+	start, err := f.Releases.Start(f.Store.View(), b.App)
+	base := start.Newest
+	var release *api.Release
 	images = releases.WithKeptImages(f.Store.View(), b, images)
-	release, err := f.buildRelease(b, images, base)
+	if err == nil {
+		release, err = f.buildRelease(b, images, start)
+	}
 	if err == nil && b.Options.Promote {
 		err = f.Releases.CheckVersions(ctx, f.Store.View(), b.App, release.Services, images)
 	}
@@ -160,10 +161,10 @@ func (f *Finisher) buildDeployment(b *api.Build, release *api.Release) *api.Depl
 	}
 }
 
-// buildRelease creates the release of a build. It has the environment of base, the newest release, so that a change
-// during the build is not lost. The first release of an app has the environment of the build.
+// buildRelease creates the release of a build. It has the environment of start, so that a change during the build is
+// not lost. The first release of an app has the environment of the build.
 func (f *Finisher) buildRelease(
-	b *api.Build, images map[api.ServiceName]api.Image, base *api.Release,
+	b *api.Build, images map[api.ServiceName]api.Image, start releases.Start,
 ) (*api.Release, error) {
 	for _, spec := range b.Services {
 		if lacksImage(images, spec) && !b.Imported() { // its deployment pulls the rest
@@ -175,8 +176,8 @@ func (f *Finisher) buildRelease(
 		return nil, err
 	}
 	env := secrets.Env
-	if base.ID != "" {
-		if env, err = f.Releases.EnvAfterBuild(base, secrets); err != nil {
+	if start.Newest.ID != "" {
+		if env, err = f.Releases.EnvAfterBuild(start, secrets); err != nil {
 			return nil, err
 		}
 	}
@@ -187,8 +188,11 @@ func (f *Finisher) buildRelease(
 	}, env)
 	if _, invalid := errors.AsType[*manifest.Problems](err); invalid {
 		return nil, api.Errorf(api.CodeInvalid, "the manifest is not valid with this environment: %w", err)
+	} else if err != nil {
+		return nil, err
 	}
-	return r, err
+	r.AfterFailure = start.AfterFailure
+	return r, nil
 }
 
 // lacksImage reports whether the image of a service is missing. The client programs of a database at AWS are optional.

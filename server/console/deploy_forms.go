@@ -88,9 +88,12 @@ func askPromote(l *call) (*form, error) {
 	if err != nil {
 		return nil, err
 	}
+	if r.Next != nil && r.Next.Outdated { // the rack deploys it without what has failed
+		diff.Builds[1], diff.Env = r.Next.Build, r.Next.NotLive
+	}
 	var items []item
 	if diff.Builds[0] != diff.Builds[1] {
-		items = append(items, item{"info", "change", "Code", "from build " + string(r.Build)})
+		items = append(items, item{"info", "change", "Code", "from build " + string(diff.Builds[1])})
 	}
 	return l.deploymentForm(&form{
 		Items: append(items, variableItems(diff.Env)...),

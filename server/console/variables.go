@@ -16,7 +16,8 @@ import (
 // noRelease stands for the newest release of an app that has none, as in client.EnvChange.
 const noRelease = "none"
 
-// newest returns the newest release of the app, whose variables the next one gets. Its ID may be noRelease.
+// newest returns the newest release of the app, with the names of the variables that the next one gets. Its ID may be
+// noRelease.
 func (l *call) newest() (api.AppInfo, api.ReleaseInfo, error) {
 	app, err := l.rack.App(l, l.app())
 	if err != nil {
@@ -25,6 +26,9 @@ func (l *call) newest() (api.AppInfo, api.ReleaseInfo, error) {
 	r, err := l.rack.Release(l, l.app(), "")
 	if api.CodeOf(err) == api.CodeNotFound {
 		return app, api.ReleaseInfo{ID: noRelease}, nil
+	}
+	if r.Next != nil {
+		r.EnvNames = r.Next.EnvNames
 	}
 	return app, r, err
 }
@@ -42,7 +46,10 @@ type variablesPage struct {
 	Release api.ReleaseInfo
 	Rows    []variableRow
 	Waiting int // changes that are not deployed
-	Deploys bool
+	// NeedsCode means that the changes that wait were saved for a build that has failed.
+	NeedsCode bool
+	Failed    []api.FailedVariables
+	Deploys   bool
 }
 
 // showVariables lists the names of the variables of an app.
@@ -56,15 +63,15 @@ func showVariables(l *call) (*page, error) {
 		changes[name] = ""
 	}
 	data := variablesPage{App: app, Release: r, Deploys: l.deploys()}
-	if app.Release != "" && app.Release != r.ID {
-		diff, err := l.rack.DiffReleases(l, l.app(), string(app.Release), string(r.ID), false)
-		if err != nil {
-			return nil, err
-		}
-		for _, d := range diff.Env {
+	if r.Next != nil {
+		data.Failed = r.Next.Failed
+	}
+	if app.Release != "" && r.Next != nil {
+		for _, d := range r.Next.NotLive {
 			changes[d.Name] = d.Change
 		}
-		data.Waiting = len(diff.Env)
+		data.Waiting = len(r.Next.NotLive)
+		data.NeedsCode = r.Next.Build != r.Build && !r.Next.Outdated
 	}
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
 		data.Rows = append(data.Rows, variableRow{name, changes[name], slices.Contains(r.Unused, name)})
@@ -81,10 +88,10 @@ func (l *call) variablesForm(f *form, app *api.AppInfo, r *api.ReleaseInfo, chan
 		f.Label, f.Also = "Save and deploy", "Save only"
 	}
 	f.Label = cmp.Or(f.Label, "Save")
-	if app.Release != "" && app.Release != r.ID {
+	if app.Release != "" && r.Next != nil && len(r.Next.NotLive) > 0 {
 		f.Warnings = append(f.Warnings,
-			fmt.Sprintf("Your change is based on the variables in v%d, which is not live. Deploying will apply that "+
-				"release's variables too.", r.Number))
+			fmt.Sprintf("Your change is based on the variables in v%d, which is not live. Deploying will apply its "+
+				"saved changes too.", r.Number))
 	}
 	f.do = func() (outcome, error) {
 		c, deploy := change(), runs && !l.also()

@@ -11,8 +11,8 @@ import (
 	"slipway/server/releases"
 )
 
-// GetEnv returns the environment of a release; "" is the newest. An app without releases has
-// an empty one.
+// GetEnv returns the environment of a release. Without an ID, it returns the one that the next release starts from:
+// the live variables, plus the saved changes that were never tried. An app without releases has an empty one.
 func (s *Server) GetEnv(ctx context.Context, r *pb.ObjectRequest) (*pb.EnvReply, error) {
 	v, a, err := s.readApp(ctx, r.GetApp())
 	if err != nil {
@@ -26,6 +26,11 @@ func (s *Server) GetEnv(ctx context.Context, r *pb.ObjectRequest) (*pb.EnvReply,
 		return nil, err
 	}
 	env, err := s.releases.Env(release)
+	if r.GetId() == "" {
+		var start releases.Start
+		start, err = s.releases.Start(v, a.Name)
+		env = start.Env
+	}
 	if err == nil {
 		err = s.noteRead(ctx, a.Name, string(release.ID))
 	}
@@ -84,8 +89,9 @@ func (s *Server) setEnv(
 	if err != nil {
 		return info, false, err
 	}
+	next.pending.author = req.actor
 	if !exists {
-		if like, ok, err := s.existingRelease(v, a, base, next); err != nil {
+		if like, ok, err := s.existingRelease(v, a, next); err != nil {
 			return info, false, err
 		} else if ok {
 			return releaseInfo(v, a, like), false, nil
@@ -94,17 +100,15 @@ func (s *Server) setEnv(
 		if made, err = s.compileEnv(v, a, next); err != nil {
 			return info, false, err
 		}
-		if next.pending != nil {
-			if _, err := s.rebasedRelease(next, id, req.actor, next.env); err != nil {
+		made.AfterFailure = next.pending.AfterFailure
+		if !next.pending.empty() { // refuse before anything is stored
+			if _, err := s.carried(next.pending, made, made, releases.CarriedID(id)); err != nil {
 				return info, false, err
 			}
 		}
 		if _, err := s.propose(ctx, req, step, state.CreateRelease{Release: *made, Base: &base.ID}); err != nil {
 			return info, s.baseChanged(ctx, err, a.Name, base.ID) && r.GetIfRelease() == "", err
 		}
-	}
-	if err := s.rebasePending(ctx, req, next, id); err != nil {
-		return info, false, err
 	}
 	if v, a, err = s.readApp(ctx, r.GetApp()); err != nil {
 		return info, false, err
@@ -113,7 +117,7 @@ func (s *Server) setEnv(
 	if err != nil {
 		return info, false, err
 	}
-	return releaseInfo(v, a, stored), false, nil
+	return releaseInfo(v, a, stored), false, s.carry(ctx, req, next.pending, stored, releases.CarriedID(id))
 }
 
 // compileEnv creates the release of a change. One with a build that was live before is a rollback, and keeps the data.

@@ -1,11 +1,11 @@
 package control
 
 import (
+	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/binary"
 	"fmt"
 	"maps"
+	"slices"
 
 	"slipway/api"
 	"slipway/api/pb"
@@ -13,184 +13,92 @@ import (
 	"slipway/server/releases"
 )
 
-// newestParent is the parent that a caller names to start from the newest release, whichever is active. If the build of
-// that release has failed to deploy, the change gets the deployed build, as it does without a parent.
+// newestParent is the parent that a caller names to save a change with the build that waits to be promoted, if any.
 const newestParent = "newest"
 
 // envPlan is the effect of a changed environment on the existing releases. The new release has the build that was
-// deployed last, so that a changed variable never starts code that nobody promoted. If a newer release waits to be
+// deployed last, so that a changed variable never starts code that nobody promoted. If a newer build waits to be
 // promoted, it gets the change too, in a new release that becomes the newest one.
 type envPlan struct {
-	release    releases.Draft // the new one, without its ID and author
-	env        map[string]string
-	parent     api.ReleaseID     // the release whose environment it is based on
-	parentEnv  map[string]string // that environment
-	pending    *api.Release      // nil for none
-	pendingEnv map[string]string // its environment, with what the caller sets
-	unchanged  bool              // nothing would change at all
+	release releases.Draft // the new one, without its ID and author
+	env     map[string]string
+	pending pending // what the new release may pass over
 }
 
 // planEnv plans a change of the environment when base is the newest release.
 func (s *Server) planEnv(v *state.View, a *api.App, base *api.Release, r *pb.SetEnvRequest) (next envPlan, err error) {
-	deployed, any := releases.Target(v, a)
-	build, env, origin := base, base, ""
-	switch r.GetParent() {
-	case newestParent:
-		if any && failedToDeploy(v, base) {
-			build = deployed
-		}
-	case "":
-		if any {
-			build = deployed
-		}
-	default:
-		if env, err = releases.Find(v, a, r.GetParent()); err != nil {
+	named := r.GetParent() != "" && r.GetParent() != newestParent
+	live, _ := releases.Target(v, a)
+	if named {
+		live, _ = v.Release(a.Release)
+	}
+	if next.pending, err = s.pendingOn(v, base, live); err != nil {
+		return next, err
+	}
+	code, old, origin := cmp.Or(live, base), next.pending.Env, ""
+	if named {
+		if code, err = releases.Find(v, a, r.GetParent()); err != nil {
 			return next, err
 		}
-		build, origin = env, fmt.Sprintf(", from v%d", env.Number)
+		if old, err = s.releases.Env(code); err != nil {
+			return next, err
+		}
+		origin = fmt.Sprintf(", from v%d", code.Number)
+	} else if r.GetParent() == newestParent {
+		code = next.pending.Code()
 	}
-	next.parent = env.ID
-	if next.parentEnv, err = s.releases.Env(env); err != nil {
+	if next.env, err = releases.ChangedEnv(withUnset(old, base, r), r); err != nil {
 		return next, err
 	}
-	if next.env, err = releases.ChangedEnv(next.parentEnv, r); err != nil {
-		return next, err
-	}
-	if err := releases.KeepGenerated(build.Manifest, next.parentEnv, next.env, r.GetUnset()); err != nil {
+	if err := releases.KeepGenerated(code.Manifest, old, next.env, r.GetUnset()); err != nil {
 		return next, err
 	}
 	next.release = releases.Draft{
-		App: a.Name, Build: build.Build, Manifest: build.Manifest,
-		Description: envDescription(next.parentEnv, next.env) + origin, Lenient: true,
+		App: a.Name, Build: code.Build, Manifest: code.Manifest,
+		Description: envDescription(old, next.env) + origin, Lenient: true,
 	}
-	active, ok := v.Release(a.Release)
-	newer := base.ID != "" && (!ok || base.Number > active.Number)
-	succeeded := env.ID == base.ID && build.Build == base.Build // the new release itself replaces base
-	if newer && !succeeded && r.GetBuild() == "" {
-		if err := next.setPending(s, base, r); err != nil {
-			return next, err
-		}
+	if err := next.release.SetBuild(v, a, r.GetBuild()); err != nil {
+		return next, err
 	}
-	return next, next.release.SetBuild(v, a, r.GetBuild())
+	if w := next.pending.Waiting; w != nil && (r.GetBuild() != "" || w.Build == code.Build) {
+		next.pending.Waiting = nil
+	}
+	changed := slices.AppendSeq(releases.NewChanges(old, next.env).Names(), maps.Keys(r.GetSet()))
+	next.pending.saved = next.pending.saved.Without(func(name string) bool { // only a named parent passes over them
+		return !named || r.GetBuild() != "" || slices.Contains(changed, name)
+	})
+	return next, nil
 }
 
-// failedToDeploy reports whether the last deployment of a release's build has failed.
-func failedToDeploy(v *state.View, r *api.Release) bool {
-	for d := range v.Deployments(r.App) {
-		if tried, ok := v.Release(d.Release); ok && tried.Build == r.Build {
-			return d.Status == api.DeployFailed
+// withUnset adds to env the variables that a request unsets and that the newest release has. Removing a variable whose
+// deployment has failed is no error, although it is gone already.
+func withUnset(env map[string]string, newest *api.Release, r *pb.SetEnvRequest) map[string]string {
+	all := map[string]string{}
+	for _, name := range r.GetUnset() {
+		if slices.Contains(newest.EnvNames, name) {
+			all[name] = ""
 		}
 	}
-	return false
-}
-
-// setPending records the release that still waits to be promoted.
-func (n *envPlan) setPending(s *Server, waiting *api.Release, r *pb.SetEnvRequest) error {
-	env, err := s.releases.Env(waiting)
-	if err != nil {
-		return err
-	}
-	n.pending, n.pendingEnv = waiting, maps.Clone(env)
-	if n.pendingEnv == nil {
-		n.pendingEnv = map[string]string{}
-	}
-	if !r.GetReplace() {
-		maps.Copy(n.pendingEnv, r.GetSet())
-	}
-	n.unchanged = maps.Equal(n.parentEnv, n.env) && maps.Equal(n.pendingEnv, env)
-	return nil
+	maps.Copy(all, env)
+	return all
 }
 
 // existingRelease returns an existing release that is the same as what the change would create: the newest one or, if
 // nothing would change at all, the target release.
-func (s *Server) existingRelease(
-	v *state.View, a *api.App, base *api.Release, next envPlan,
-) (*api.Release, bool, error) {
-	like := base
-	if next.unchanged {
+func (s *Server) existingRelease(v *state.View, a *api.App, next envPlan) (*api.Release, bool, error) {
+	start := next.pending.Start
+	if start.Outdated || !releases.NewChanges(start.Env, next.env).Empty() {
+		return nil, false, nil
+	}
+	like := start.Newest
+	if like.Build != next.release.Build {
 		like, _ = releases.Target(v, a)
 	}
 	if like == nil || like.ID == "" || like.Build != next.release.Build || len(v.NewerShared(a, like.ID)) > 0 {
 		return nil, false, nil
 	}
-	if like.ID == next.parent { // whose environment is decrypted already
-		return like, maps.Equal(next.parentEnv, next.env), nil
-	}
 	env, err := s.releases.Env(like)
 	return like, err == nil && maps.Equal(env, next.env), err
-}
-
-// rebasedRelease creates the release that comes after made and replaces the pending one. env is the newest environment.
-func (s *Server) rebasedRelease(
-	next envPlan, made api.ReleaseID, author string, env map[string]string,
-) (*api.Release, error) {
-	waits := next.pending
-	old, err := s.releases.Env(waits)
-	if err != nil {
-		return nil, err
-	}
-	env = rebase(next.pendingEnv, next.parentEnv, env)
-	r, err := s.releases.Compile(releases.Draft{
-		ID: rebasedID(made), App: waits.App, Build: waits.Build, Manifest: waits.Manifest, Author: author,
-		Description: fmt.Sprintf("%s, with the build of v%d", envDescription(old, env), waits.Number), Lenient: true,
-	}, env)
-	if err != nil {
-		return nil,
-			fmt.Errorf("release %s (v%d) is not promoted yet, and is not valid with this environment; to give it up, run: slipway releases create-from --use-active-release-build -a %s: %w",
-				waits.ID, waits.Number, waits.App, err)
-	}
-	return r, nil
-}
-
-// rebasePending makes the pending release the newest one again, with what has changed since. made is the
-// release that was created after it.
-func (s *Server) rebasePending(ctx context.Context, req request, next envPlan, made api.ReleaseID) error {
-	if next.pending == nil {
-		return nil
-	}
-	return s.retryConflicts(ctx, func(try string) (overtaken bool, err error) {
-		v, a, err := s.readApp(ctx, string(next.release.App))
-		if err != nil {
-			return false, err
-		}
-		newest, _ := releases.Newest(v, a.Name)
-		if _, done := v.Release(rebasedID(made)); done || newest.Build != next.release.Build {
-			return false, nil // the newest release has another build now
-		}
-		env, err := s.releases.Env(newest)
-		if err != nil {
-			return false, err
-		}
-		r, err := s.rebasedRelease(next, made, req.actor, env)
-		if err != nil {
-			return false, err
-		}
-		_, err = s.propose(ctx, req, "carry/"+try, state.CreateRelease{Release: *r, Base: &newest.ID})
-		return s.baseChanged(ctx, err, a.Name, newest.ID), err
-	})
-}
-
-// rebasedID returns the ID of the release that rebasePending creates after made. It depends only on made, so others can
-// find it.
-func rebasedID(made api.ReleaseID) api.ReleaseID {
-	sum := sha256.Sum256([]byte(made))
-	return api.NewIDs(binary.BigEndian.Uint64(sum[:])).Release()
-}
-
-// rebase applies to env what changed between from and to.
-func rebase(env, from, to map[string]string) map[string]string {
-	out := maps.Clone(env)
-	for name, value := range to {
-		if old, was := from[name]; !was || old != value {
-			out[name] = value
-		}
-	}
-	for name := range from {
-		if _, is := to[name]; !is {
-			delete(out, name)
-		}
-	}
-	return out
 }
 
 // noRelease is what a caller names to create the first release of an app.
@@ -211,7 +119,7 @@ func baseOf(v *state.View, a *api.App, wanted string) (*api.Release, error) {
 		if err != nil {
 			return nil, err
 		}
-		if named.ID == newest.ID || rebasedID(named.ID) == newest.ID && releases.Before(v, newest).ID == named.ID {
+		if named.ID == newest.ID || releases.CarriedID(named.ID) == newest.ID && releases.Before(v, newest).ID == named.ID {
 			return newest, nil
 		}
 	}

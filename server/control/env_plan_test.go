@@ -13,6 +13,7 @@ import (
 	"slipway/api/pb"
 	"slipway/raftstore/state"
 	"slipway/server/control"
+	"slipway/server/releases"
 )
 
 // appModel is an app, and the state that it should have after the changes of its users.
@@ -22,8 +23,8 @@ type appModel struct {
 	n int
 
 	promoted map[api.BuildID]bool // builds that a user promoted, by name or with a deploy
-	line     api.BuildID          // the one that was built or rolled back to last
-	vars     map[string]string    // the newest environment
+	line     api.BuildID          // the one that was built or rolled back to last, unless it has failed
+	vars     map[string]string    // the environment of the next release
 }
 
 // testingT is the part of testing.T and rapid.T that fails a test.
@@ -43,7 +44,7 @@ func (h *appModel) build(t testingT, promote bool) {
 	id := api.BuildID(fmt.Sprint("B", h.n))
 	h.r.Must(state.CreateBuild{Build: api.Build{
 		ID: id, App: "shop", Manifest: "services:\n  web:\n    image: x\n", Options: api.BuildOptions{Promote: promote},
-		Services: []api.ServiceSpec{{Name: "web", Image: "x"}}, Images: map[api.ServiceName]api.Image{"web": {Digest: "sha256:1"}},
+		Services: []api.ServiceSpec{{Name: "web", Image: "x"}}, Images: map[api.ServiceName]api.Image{"web": {Digest: fmt.Sprint("sha256:", h.n)}},
 	}})
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -114,6 +115,60 @@ func (h *appModel) end(status api.DeploymentStatus) {
 	}
 }
 
+// next returns the build and the variables that the next release starts from.
+func (h *appModel) next(t testingT) (api.BuildID, map[string]string) {
+	info, err := h.s.GetRelease(context.Background(), &pb.ObjectRequest{App: "shop"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if info.Next != nil {
+		return info.Next.Build, h.env(t, "")
+	}
+	return info.Build, h.env(t, "")
+}
+
+// abandons calls end, which ends the deployment in progress without success. The app may then lose that deployment's
+// build, and values that did not go live, but nothing else.
+func (h *appModel) abandons(t testingT, end func()) {
+	d, ok := h.r.View().Deployment(h.app().Deployment)
+	end()
+	v := h.r.View()
+	live, isLive := v.Release(h.app().Release)
+	if !ok || d.Status.Ended() || !isLive {
+		return
+	}
+	build, vars := h.next(t)
+	tried, _ := v.Release(d.Release)
+	if h.line == tried.Build {
+		h.line = live.Build
+	}
+	if h.line != build && !h.promoted[h.line] {
+		t.Fatalf("build %s was never tried, and the next release has %s", h.line, build)
+	}
+	ofLive, ofTried := h.env(t, live.ID), h.env(t, tried.ID)
+	for _, name := range []string{"A", "B", "C"} {
+		failed := h.vars[name] == ofTried[name] && ofTried[name] != ofLive[name]
+		if failed && tried.Build == live.Build && vars[name] != ofLive[name] {
+			t.Fatalf("%s=%s has failed, and the next release has it", name, vars[name])
+		}
+		if vars[name] != h.vars[name] && (vars[name] != ofLive[name] || !h.wasTried(t, name)) {
+			t.Fatalf("%s=%s is lost: the next release has %v", name, h.vars[name], vars)
+		}
+	}
+	h.line, h.vars = build, map[string]string{}
+	maps.Copy(h.vars, vars)
+}
+
+// wasTried reports whether a deployment that did not go live had the current value of a variable.
+func (h *appModel) wasTried(t testingT, name string) bool {
+	for d := range h.r.View().Deployments("shop") {
+		if d.Status.Ended() && d.Status != api.DeploySucceeded && h.env(t, d.Release)[name] == h.vars[name] {
+			return true
+		}
+	}
+	return false
+}
+
 // check checks what must be true after any action of a user.
 func (h *appModel) check(t testingT) {
 	v, a := h.r.View(), h.app()
@@ -125,13 +180,16 @@ func (h *appModel) check(t testingT) {
 			t.Fatalf("build %s is deployed and nobody promoted it", r.Build)
 		}
 	}
-	if r := h.newest(); r != nil && (r.Build != h.line || !maps.Equal(h.env(t, ""), h.vars)) {
-		t.Fatalf("the newest release has build %s and the environment %v, want %s and %v", r.Build, h.env(t, ""), h.line, h.vars)
+	if h.newest() == nil {
+		return
+	}
+	if build, vars := h.next(t); build != h.line || !maps.Equal(vars, h.vars) {
+		t.Fatalf("the next release has build %s and the environment %v, want %s and %v", build, vars, h.line, h.vars)
 	}
 }
 
 // TestOnlyWhatWasPromotedRuns: in whatever order users act, only builds run that someone promoted by name or with a
-// deploy. A newer build keeps waiting, and no variable that was set is lost.
+// deploy. A newer build keeps waiting, and a variable that was set is lost only if it has failed to deploy.
 func TestOnlyWhatWasPromotedRuns(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		h := newHistory(t)
@@ -150,21 +208,24 @@ func TestOnlyWhatWasPromotedRuns(t *testing.T) {
 			},
 			"promote": func(t *rapid.T) {
 				if r := h.newest(); r != nil && r.Build != "" {
-					h.promoted[r.Build] = true
+					if releases.HasFailed(h.r.View(), r) { // the user tries it again
+						h.line, h.vars = r.Build, h.env(t, r.ID)
+					}
+					h.promoted[h.line] = true
 					h.promote(t, r.ID)
 				}
 			},
 			"rollback": func(t *rapid.T) {
 				if active := h.app().Release; active != "" {
-					h.vars = h.env(t, active)
-					if _, err := h.s.Rollback(context.Background(), &pb.ObjectRequest{App: "shop", Id: string(active)}); err != nil {
-						t.Fatal(err)
-					}
-					h.line = h.newest().Build
+					h.abandons(t, func() {
+						if _, err := h.s.Rollback(context.Background(), &pb.ObjectRequest{App: "shop", Id: string(active)}); err != nil {
+							t.Fatal(err)
+						}
+					})
 				}
 			},
 			"success": func(*rapid.T) { h.end(api.DeploySucceeded) },
-			"failure": func(*rapid.T) { h.end(api.DeployFailed) },
+			"failure": func(t *rapid.T) { h.abandons(t, func() { h.end(api.DeployFailed) }) },
 			"":        func(t *rapid.T) { h.check(t) },
 		})
 	})
@@ -208,5 +269,28 @@ func TestAVariableCannotReferToAnAddressThatIsNotFilledIn(t *testing.T) {
 	err := set(r.s, t.Context(), "LINK", "${SERVICE_URL_NOBODY}/in", "")
 	if err == nil || !strings.Contains(err.Error(), "the address in LINK is not filled in") {
 		t.Errorf("an address of no service: %v", err)
+	}
+}
+
+// TestAFailedReleaseThatIsTriedAgainKeepsItsChanges: what was saved in between does not undo them.
+func TestAFailedReleaseThatIsTriedAgainKeepsItsChanges(t *testing.T) {
+	h := newHistory(t)
+	h.build(t, true)
+	h.end(api.DeploySucceeded)
+	failed := h.set(t, &pb.SetEnvRequest{Set: map[string]string{"A": "1"}}, true)
+	h.end(api.DeployFailed)
+	h.set(t, &pb.SetEnvRequest{Set: map[string]string{"B": "2"}, Parent: "newest"}, false)
+	for _, try := range []struct {
+		ends api.DeploymentStatus
+		want map[string]string
+	}{
+		{api.DeployFailed, map[string]string{"B": "2"}},
+		{api.DeploySucceeded, map[string]string{"A": "1", "B": "2"}},
+	} {
+		h.promote(t, failed.ID)
+		h.end(try.ends)
+		if got := h.env(t, ""); !maps.Equal(got, try.want) {
+			t.Errorf("when it has %s, the next release has %v, want %v", try.ends, got, try.want)
+		}
 	}
 }

@@ -337,14 +337,12 @@ func (s *Server) PauseGit(ctx context.Context, r *pb.PauseGitRequest) error {
 	return err
 }
 
-// Earlier returns the manifest and the variables of the newest release of an app.
+// Earlier returns the manifest of an app's newest release, and the variables that its next release starts from.
 func (s *Server) Earlier(app api.AppName) (manifest string, env map[string]string, err error) {
-	r, ok := releases.Newest(s.cfg.Store.View(), app)
-	if !ok {
-		return "", map[string]string{}, nil
-	}
-	env, err = s.releases.Env(r)
-	return r.Manifest, env, err
+	start, err := s.releases.Start(s.cfg.Store.View(), app)
+	env = map[string]string{}
+	maps.Copy(env, start.Env)
+	return start.Newest.Manifest, env, err
 }
 
 // BuildCommit creates the build of a run, which is deployed as that of `slipway deploy` is. The state refuses a second

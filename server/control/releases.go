@@ -52,6 +52,11 @@ func (s *Server) GetRelease(ctx context.Context, r *pb.ObjectRequest) (*api.Rele
 	if run := v.FailedGitRun(a); run != nil {
 		info.FailedCommit = &api.Commit{Hash: run.Commit, Title: run.Title, Author: run.Author}
 	}
+	if newest, _ := releases.Newest(v, a.Name); newest.ID == release.ID {
+		if info.Next, err = s.releases.DescribeStart(v, a); err != nil {
+			return nil, err
+		}
+	}
 	if info.Notes, err = s.releases.Notes(release); err != nil || release.Manifest == "" {
 		return document(info, err)
 	}
@@ -67,6 +72,7 @@ func (s *Server) GetRelease(ctx context.Context, r *pb.ObjectRequest) (*api.Rele
 // Promote deploys a release; "" is the newest. It refuses a release that is older than the active one. To go back, use
 // Rollback, which creates a new release and so keeps the order. If a build argument has changed since the images were
 // built, the error has the reason "rebuilding": the rack builds them again, and then deploys them by itself.
+// If the newest release was saved with a build or variables that have failed since, a new one without them is deployed.
 func (s *Server) Promote(ctx context.Context, r *pb.ObjectRequest) (*api.Deployment, error) {
 	return s.promoteWith(ctx, r, false)
 }
@@ -97,6 +103,10 @@ func (s *Server) promote(
 	if err != nil {
 		return nil, false, err
 	}
+	if release, err = s.withoutFailures(ctx, v, release); err != nil {
+		return nil, false, err
+	}
+	v = s.cfg.Store.View()
 	if active, ok := v.Release(a.Release); ok && release.Number < active.Number {
 		return nil, false, api.Errorf(api.CodeConflict,
 			"release %s (v%d) is older than the active release %s (v%d); to go back run: slipway rollback %s -a %s",
@@ -123,6 +133,9 @@ func (s *Server) promote(
 	if api.CodeOf(err) == api.CodeConflict {
 		_, now, err := s.readApp(ctx, r.GetApp())
 		overtaken = err == nil && now.Release != judged
+	}
+	if err == nil && releases.HasFailed(v, release) {
+		err = s.carryRetried(ctx, req, v, d)
 	}
 	return d, overtaken, err
 }
@@ -158,6 +171,10 @@ func (s *Server) deploy(
 		req.consent = api.ConsentAsk
 	}
 	v = s.cfg.Store.View()
+	cmd.Deployment.Hooked = cmd.Deployment.Hooked || releases.SkipsHooks(v, release)
+	if cmd.Deployment.Hooked {
+		cmd.Deployment.Rehearsal = nil // there is nothing to rehearse
+	}
 	next := s.releases.WithSwitches(ctx, v, releases.Candidate{Release: release, Back: cmd.AtOnce})
 	if cmd.Deployment.Plan, _, err = releases.Review(v, next, req.consent); err != nil {
 		return nil, err

@@ -23,6 +23,7 @@ type connState struct {
 	newest      api.ReleaseID // newest release when the client listed them, or ""
 	sawReleases bool
 	envRelease  api.ReleaseID // the release whose environment the client changes
+	sawNext     bool          // it has seen that environment without the changes that have failed to deploy
 	sawManifest api.ReleaseID // the release that the client has last read
 	sawApp      bool          // the last request was for the app itself
 	created     bool          // the client has created a release
@@ -51,7 +52,7 @@ func (v *connState) begin(secret string, app api.AppName) (looked bool) {
 	caller := sha256.Sum256([]byte(secret))
 	if app != "" && v.app != app || v.caller != caller {
 		looked, v.app, v.newest, v.sawReleases, v.envRelease = false, app, "", false, ""
-		v.sawAll, v.sawManifest = false, ""
+		v.sawAll, v.sawManifest, v.sawNext = false, "", false
 	}
 	if v.caller != caller || time.Since(v.ended) > importPauseMax {
 		v.importing = appImport{}
@@ -93,7 +94,29 @@ func (v *connState) listedResources() bool {
 func (v *connState) recordReleases(newest api.ReleaseID) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.newest, v.sawReleases, v.envRelease = newest, true, ""
+	v.newest, v.sawReleases, v.envRelease, v.sawNext = newest, true, "", false
+}
+
+// listedAsNewest reports whether the client has just found a release to be the newest. That is how it asks for the
+// app's current environment.
+func (v *connState) listedAsNewest(id api.ReleaseID) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.sawReleases && id == v.newest
+}
+
+// recordNext records that the client has seen the newest environment without the changes that have failed to deploy.
+func (v *connState) recordNext() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.sawNext = true
+}
+
+// readNext reports whether recordNext was called for the newest release that the client knows.
+func (v *connState) readNext() bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.sawNext
 }
 
 // recordManifest records that the client has read a release.
@@ -125,7 +148,7 @@ func (v *connState) recordEnv(id api.ReleaseID) {
 func (v *connState) recordCreated(id api.ReleaseID) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.newest, v.sawReleases, v.envRelease, v.created = id, true, id, true
+	v.newest, v.sawReleases, v.envRelease, v.created, v.sawNext = id, true, id, true, false
 }
 
 // envBase returns the release whose environment the client has changed, or "" for an app without releases. It returns

@@ -31,9 +31,12 @@ func (c *call) changeEnv(change *client.EnvChange, text string) error {
 	if err != nil {
 		return err
 	}
-	newest, _, err := c.rack.Env(c, c.app(), "")
+	newest, id, err := c.rack.Env(c, c.app(), "")
 	if err != nil {
 		return err
+	}
+	if id == from && c.conn.readNext() {
+		old = newest
 	}
 	change.Set, change.Unset = shapes.EnvDifference(old, shapes.IntendedEnv(old, sent), newest)
 	return nil

@@ -1,6 +1,7 @@
 package convox
 
 import (
+	"maps"
 	"time"
 
 	"slipway/api"
@@ -110,12 +111,23 @@ func newestOf(list []api.ReleaseInfo) api.ReleaseID {
 	return list[0].ID
 }
 
-// release sends a release, with its environment if the caller may see it.
+// release sends a release, with its environment if the caller may see it. A client that asks for the current
+// environment gets the one that the next release starts from.
 func (c *call) release(r api.ReleaseInfo) error {
 	out := shapes.ReleaseOf(c.app(), r)
 	env, _, err := c.rack.Env(c, c.app(), string(r.ID))
 	if err != nil && api.CodeOf(err) != api.CodeDenied {
 		return err
+	}
+	if err == nil && r.Next != nil && c.conn.listedAsNewest(r.ID) {
+		next, newest, err := c.rack.Env(c, c.app(), "")
+		if err != nil {
+			return err
+		}
+		if newest == r.ID && !maps.Equal(env, next) {
+			env = next
+			c.conn.recordNext()
+		}
 	}
 	if err == nil {
 		c.conn.recordEnv(r.ID)

@@ -41,9 +41,10 @@ func (rn *Runner) plan(
 		cmd.Release = r
 	}
 	back := p.Change.Kind == api.ProposeRollback
+	skips := back && releases.HasHooks(r) || releases.SkipsHooks(v, r)
 	cmd.Deployment = &state.CreateDeployment{AtOnce: back, Deployment: api.Deployment{
-		ID: ids.Deployment(), App: a.Name, Release: r.ID, Author: p.Author, Hooked: back && releases.HasHooks(r),
-		Rehearsal: releases.RehearsalIf(p.Change.Rehearse),
+		ID: ids.Deployment(), App: a.Name, Release: r.ID, Author: p.Author, Hooked: skips,
+		Rehearsal: releases.RehearsalIf(p.Change.Rehearse && !skips),
 	}}
 	if back {
 		cmd.Deployment.Repeats = releases.Repeated(v, p.Change, r)
@@ -103,7 +104,7 @@ func (rn *Runner) proposedRelease(
 	return r, nil, err
 }
 
-// releaseWithVariables returns a release with the build that runs, and the newest variables with those of a proposal.
+// releaseWithVariables returns a release with the build that runs, and the saved variables with those of a proposal.
 func (rn *Runner) releaseWithVariables(
 	v *state.View, a *api.App, p *state.Proposal, ids *api.IDs,
 ) (*api.Release, error) {
@@ -115,11 +116,11 @@ func (rn *Runner) releaseWithVariables(
 	if err != nil {
 		return nil, err
 	}
-	newest, err := rn.cfg.Releases.NewestSecrets(a.Name)
+	start, err := rn.cfg.Releases.Start(v, a.Name)
 	if err != nil {
 		return nil, err
 	}
-	written := newest.Written() // with the references to shared values, which the app must go on following
+	written := start.Env // with the references to shared values, which the app must go on following
 	env, err := releases.ChangedEnv(written, &pb.SetEnvRequest{App: string(a.Name), Set: set, Unset: p.Change.Unset})
 	if err == nil {
 		err = releases.KeepGenerated(running.Manifest, written, env, p.Change.Unset)

@@ -82,13 +82,15 @@ func (rn *Runner) variableAuthors(v *state.View, running, next *api.Release) (na
 		return nil, err
 	}
 	var final map[string]string
+	carried := false // changes that were saved before running was made, as before a rollback, may still wait
 	for r := range v.Releases(running.App) {
 		if next.Number != 0 && r.Number > next.Number {
 			continue
 		}
-		if r.Number <= running.Number {
+		if r.Number <= running.Number && !carried {
 			break
 		}
+		carried = carried || r.ID == releases.CarriedID(releases.Before(v, r).ID)
 		after, err1 := rn.cfg.Releases.Written(r)
 		before, err2 := rn.cfg.Releases.Written(releases.Before(v, r))
 		if err := cmp.Or(err1, err2); err != nil {

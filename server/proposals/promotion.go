@@ -72,7 +72,7 @@ func (rn *Runner) promotedRelease(
 	if !ok {
 		return nil, nil, api.NotFound("build", string(p.Build), nil)
 	}
-	newest, err := rn.cfg.Releases.NewestSecrets(a.Name)
+	start, err := rn.cfg.Releases.Start(v, a.Name)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -93,7 +93,7 @@ func (rn *Runner) promotedRelease(
 		return nil, nil, err
 	}
 	env := map[string]string{}
-	maps.Copy(env, newest.Written())
+	maps.Copy(env, start.Env)
 	maps.Copy(env, built.Env) // the values of a Compose file
 	r, err := rn.cfg.Releases.Compile(releases.Draft{
 		ID: ids.Release(), App: a.Name, Build: b.ID, Manifest: b.Manifest, Author: p.Author,

@@ -29,7 +29,7 @@ type Calls interface {
 	CheckHosts(ctx context.Context, v *state.View, app api.AppName, services []api.ServiceSpec) error
 	// NewRun returns the record of a one-off process that the rack itself starts.
 	NewRun(v *state.View, a *api.App, r *pb.RunRequest) (*api.Process, error)
-	// CarryPending keeps a release that waits to be promoted the newest one, after made has replaced an older release.
+	// CarryPending keeps saved variables and a build that waits, after made has replaced an older release.
 	CarryPending(ctx context.Context, author string, replaced, made api.ReleaseID) error
 	// BackupParts returns an ID for each part of an app's backup.
 	BackupParts(v *state.View, a *api.App, ids *api.IDs) []api.BackupID

@@ -230,6 +230,7 @@ func (rn *Runner) useRebuilt(cmd *state.CarryOut, p *state.Proposal, rb *rebuild
 		return cmp.Or(err, error(api.Errorf(api.CodeConflict, "%s changed again during build %s; promote once more",
 			strings.Join(again, ", "), made.ID)))
 	}
+	r.SkipsHooks = rn.cfg.Store.View().Format() >= state.FormatV07 && cmd.Deployment.Deployment.Hooked // the same code
 	cmd.Build, cmd.Release, cmd.Deployment.Deployment.Release = b, r, r.ID
 	return nil
 }

@@ -297,5 +297,8 @@ func (rn *Runner) carryOut(ctx context.Context, v *state.View, a *api.App, p *st
 	if err == nil && rb != nil && p.Change.Kind == api.ProposeRelease {
 		err = rn.cfg.Calls.CarryPending(ctx, p.Author, p.Change.Release, r.ID)
 	}
+	if err == nil && p.Change.Kind == api.ProposeRollback {
+		err = rn.cfg.Calls.CarryPending(ctx, p.Author, a.Release, r.ID)
+	}
 	return err
 }

@@ -65,7 +65,7 @@ func planCommands(v *state.View, plan *api.DeploymentPlan, running []*api.Releas
 	plan.Hooks = planHooks(live, next)
 	for i := range plan.Hooks {
 		if h := &plan.Hooks[i]; h.Action != api.PlanRemove {
-			h.Skipped = c.Back && h.Hook == api.HookBefore
+			h.Skipped = h.Hook == api.HookBefore && (c.Back || SkipsHooks(v, c.Release))
 			h.NeedsConsent = asks && h.Guessed && isUntried(*h, before, next)
 		}
 	}

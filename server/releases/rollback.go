@@ -13,30 +13,36 @@ import (
 )
 
 // Previous returns the release that a rollback returns to if none is named: the last one that was live, and has other
-// code or other variables than the active one.
+// code or other variables than the active one. During a deployment, it is the release that this deployment replaces.
 func (mk *Maker) Previous(v *state.View, a *api.App) (*api.Release, error) {
 	active, ok := v.Release(a.Release)
 	if !ok {
 		active = &api.Release{App: a.Name}
 	}
-	now, err := mk.Values(active)
-	if err != nil {
-		return nil, err
+	if d, open := v.Deployment(a.Deployment); open && !d.Status.Ended() && ok && !active.Stopped {
+		if deploying, stored := v.Release(d.Release); stored {
+			if other, err := mk.differs(active, deploying); other || err != nil {
+				return active, err
+			}
+		}
 	}
 	for d := range v.Deployments(a.Name) {
 		r, ok := v.Release(d.Release)
 		if !ok || r.Stopped || d.Status != api.DeploySucceeded {
 			continue
 		}
-		then, err := mk.Values(r)
-		if err != nil {
-			return nil, err
-		}
-		if r.Build != active.Build || !maps.Equal(then, now) {
-			return r, nil
+		if other, err := mk.differs(r, active); other || err != nil {
+			return r, err
 		}
 	}
 	return nil, api.Errorf(api.CodeConflict, "app %s had no other release live; see: slipway releases -a %[1]s", a.Name)
+}
+
+// differs reports whether two releases have other code or other variables.
+func (mk *Maker) differs(x, y *api.Release) (bool, error) {
+	a, err1 := mk.Values(x)
+	b, err2 := mk.Values(y)
+	return x.Build != y.Build || !maps.Equal(a, b), cmp.Or(err1, err2)
 }
 
 // RolledBack returns the release that a rollback to an old one creates.
@@ -167,9 +173,4 @@ func (mk *Maker) compileWith(
 		return nil, err
 	}
 	return r, mk.CheckDeployable(r)
-}
-
-// HasHooks reports whether any service of a release has a hook.
-func HasHooks(r *api.Release) bool {
-	return slices.ContainsFunc(r.Services, func(s api.ServiceSpec) bool { return len(s.Hooks) > 0 })
 }

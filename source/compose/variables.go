@@ -63,14 +63,14 @@ func (v *variables) takes(name string) bool {
 	return !has || v.update || same && !v.uneditedInFile(name)
 }
 
-// inFile is put before a variable's name to remember its value in .env, which the shell may have overridden.
-const inFile = ".env "
+// InFile is put before a variable's name to remember its value in .env, which the shell may have overridden.
+const InFile = ".env "
 
 // uneditedInFile reports whether a variable's value comes from .env, which had that value at the last deployment too.
 func (v *variables) uneditedInFile(name string) bool {
 	_, overridden := v.shell[name]
 	value, ok := v.dotEnv[name]
-	same, _ := v.had(inFile+name, value)
+	same, _ := v.had(InFile+name, value)
 	return ok && same && !overridden && value == cmp.Or(v.offered[name], value)
 }
 
@@ -79,7 +79,7 @@ func (v *variables) toRemember() map[string]string {
 	all := maps.Clone(v.offered)
 	for name := range v.offered {
 		if value, ok := v.dotEnv[name]; ok {
-			all[inFile+name] = value
+			all[InFile+name] = value
 		}
 	}
 	return all

@@ -163,7 +163,7 @@ func (s CLI) Build(
 	if err != nil {
 		return b, err
 	}
-	return b, m.RememberVariables(ctx, rack, app)
+	return b, m.RememberVariables(ctx, rack, app, b.Release)
 }
 
 // readBuildSource reads and checks the manifest of a build, and prints its notes.

@@ -29,8 +29,10 @@ func (s CLI) envCommand() *cobra.Command {
 	list := s.OnApp(func(ctx context.Context, c shell.Call) error { return s.printEnv(ctx, c, release) })
 	c := s.NewCommand(shell.Command{
 		Use: "env", Short: "Show and change an app's environment variables", Run: list,
-		Long: "Print the app's environment variables, as of its newest release. Use the\n" +
-			"subcommands to change them.\n\n" +
+		Long: "Print the app's environment variables: those that are live, with the changes\n" +
+			"that you have saved. Standard error names the ones that are not live yet, and\n" +
+			"changes that were left out because their deployment failed. Use the subcommands\n" +
+			"to change variables.\n\n" +
 			"Every change creates a new release, and the running app does not see the change\n" +
 			"until that release is deployed. Pass --promote to deploy it right away, or run\n" +
 			"`slipway promote` later.",
@@ -81,6 +83,8 @@ func (s CLI) envSetCommand(release *string) *cobra.Command {
 			"deployed. If the Dockerfile reads a changed variable with ARG, --promote first\n" +
 			"rebuilds the same source. To base the change on another release's build and\n" +
 			"variables, pass --release.\n\n" +
+			"A change never brings back a build or a value that has failed to deploy, unless\n" +
+			"nothing is live yet.\n\n" +
 			"A value can refer to a secret that is stored elsewhere. With a value such as\n" +
 			"@ssm:/slipway/shop/password or @secret:slipway/shop/db#password, the secret\n" +
 			"stays in the AWS account that `slipway rack aws` shows, and processes receive it\n" +
@@ -213,21 +217,21 @@ func (s CLI) changeEnv(ctx context.Context, c shell.Call, what string, change cl
 }
 
 // adviseDeployment prints the command that deploys a release with changed variables. A bare `slipway promote` would
-// deploy the newest release, which is another one if a newer build has failed to deploy.
+// deploy the newest release, which is another one if --release has passed over something that waits.
 func (s CLI) adviseDeployment(ctx context.Context, rack *client.Client, app api.AppName, r, details api.ReleaseInfo) {
-	newest, err := rack.Release(ctx, app, "")
-	behind := err == nil && newest.Number > r.Number && newest.Build != r.Build
-	next := "promote"
+	newest, next := nextRelease(ctx, rack, app)
+	s.sayFailedVariables(app, next)
+	command := "promote"
 	switch {
-	case behind:
-		next = fmt.Sprintf("promote v%d", r.Number)
+	case newest.Number > r.Number:
+		command = fmt.Sprintf("promote v%d", r.Number)
 	case r.Build == "" || details.FailedCommit != nil:
-		next = deployCommandOf(ctx, rack, app)
+		command = deployCommandOf(ctx, rack, app)
 	}
-	fmt.Fprintf(s.Err, "Deploy it with: slipway %s -a %s\n", next, app)
-	if behind {
-		fmt.Fprintf(s.Err, "A newer build is not live. To try that one with your change instead: slipway promote v%d -a %s\n",
-			newest.Number, app)
+	fmt.Fprintf(s.Err, "Deploy it with: slipway %s -a %s\n", command, app)
+	if next.FailedBuild != 0 && details.FailedCommit == nil {
+		fmt.Fprintf(s.Err, "The build of v%d did not go live. To try it with your change instead: "+
+			"slipway releases create-from --build-from v%[1]d --promote -a %s\n", next.FailedBuild, app)
 	}
 }
 
@@ -251,7 +255,13 @@ func (s CLI) deployEnv(ctx context.Context, rack *client.Client, app api.AppName
 	} else if err := s.printNewerBuild(ctx, rack, app, r); err != nil {
 		return err
 	}
-	return s.promote(ctx, rack, app, string(id), PromoteFlags{Wait: f.wait, id: f.id})
+	err = s.promote(ctx, rack, app, string(id), PromoteFlags{Wait: f.wait, id: f.id})
+	if err != nil {
+		if _, next := nextRelease(ctx, rack, app); len(next.Failed) > 0 && next.Failed[0].Number >= r.Number {
+			fmt.Fprintln(s.Err, failedVariables(app, next.Failed[0]))
+		}
+	}
+	return err
 }
 
 // warnOfVariables warns of variables that were just set, and that hide a resource or reach no service.
@@ -288,6 +298,9 @@ func (s CLI) printEnv(ctx context.Context, c shell.Call, release string) error {
 	if err != nil {
 		return err
 	}
+	if release == "" {
+		defer s.sayNotLive(ctx, c.Rack, c.App, "")
+	}
 	return s.Print(env, func() error {
 		text := dotenv.Format(env)
 		if shell.Terminal(s.Out) != nil {
@@ -304,6 +317,9 @@ func (s CLI) getEnv(ctx context.Context, c shell.Call, release, name string) err
 	env, _, err := c.Rack.Env(ctx, c.App, release)
 	if err != nil {
 		return err
+	}
+	if release == "" {
+		defer s.sayNotLive(ctx, c.Rack, c.App, name)
 	}
 	value, ok := env[name]
 	if !ok {

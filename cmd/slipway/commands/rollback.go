@@ -3,6 +3,7 @@ package commands
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -26,7 +27,9 @@ func (s CLI) rollbackCommand() *cobra.Command {
 			"has now, even if the earlier release did not have them.\n\n" +
 			"The command lists the variables that change. Later deployments keep the\n" +
 			"restored values. To roll back the code but keep your current variables, for\n" +
-			"example because you have since rotated an API key, pass --code-only.",
+			"example because you have since rotated an API key, pass --code-only. Changes\n" +
+			"that you have saved but not deployed stay saved.\n\n" +
+			"During a deployment, the default is the release that this deployment replaces.",
 		Example: "  slipway rollback\n  slipway rollback v3 --code-only", Args: shell.Between(0, 1),
 		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
 			s.Quiet = p.id
@@ -66,7 +69,6 @@ func (s CLI) rollback(ctx context.Context, c shell.Call, release string, codeOnl
 	if codeOnly {
 		back = c.Rack.RollbackCode
 	}
-	waiting, _ := c.Rack.DiffReleases(ctx, c.App, "", "", false) // the rollback reports errors
 	var d api.Deployment
 	err = s.Step("Rolling back to "+release, func() (string, error) {
 		err = s.withConsent(ctx, func(ctx context.Context) (err error) {
@@ -78,9 +80,9 @@ func (s CLI) rollback(ctx context.Context, c shell.Call, release string, codeOnl
 	if err != nil {
 		return err
 	}
-	if waiting.From != "" && len(waiting.Env) > 0 {
-		s.Say("Release %s has variables that were not live, and later deployments do not get them: %s",
-			s.nameRelease(ctx, c.Rack, c.App, waiting.To), changedNames(waiting.Env))
+	saved, _ := c.Rack.DiffReleases(ctx, c.App, string(d.Release), "", false) // the deployment goes on in any case
+	if len(saved.Env) > 0 {
+		s.Say("These changes stay saved for the next deployment: %s", changedNames(saved.Env))
 	}
 	p.back = true
 	return s.afterPromotion(ctx, c.Rack, c.App, d, p)
@@ -97,6 +99,8 @@ func (s CLI) sayVariables(ctx context.Context, rack *client.Client, d *api.Deplo
 	if d.Previous == "" {
 		return
 	}
+	_, next := nextRelease(ctx, rack, d.App)
+	s.sayFailedVariables(d.App, next)
 	diff, err := rack.DiffReleases(ctx, d.App, string(d.Previous), string(d.Release), false)
 	if err != nil { // the deployment goes on, so the command must follow it
 		s.Say("warning: the variables were not compared with those of the active release: %s", shell.Clean(err.Error()))
@@ -109,6 +113,8 @@ func (s CLI) sayVariables(ctx context.Context, rack *client.Client, d *api.Deplo
 	if back {
 		s.Say("To keep them as they were: slipway releases create-from --env-from %s --promote -a %s",
 			s.nameRelease(ctx, rack, d.App, d.Previous), d.App)
+	} else if d.Plan != nil && slices.ContainsFunc(d.Plan.Hooks, func(h api.PlannedHook) bool { return h.Skipped }) {
+		s.Say("The before-promote hook does not run this time, because the migrations of this code have run before.")
 	}
 }
 
