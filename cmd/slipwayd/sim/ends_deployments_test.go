@@ -124,10 +124,11 @@ func (r *busyRack) watchHooks() {
 	}
 }
 
-// awaitDeployments waits until the newest deployment has ended, and the app runs what it should.
+// awaitDeployments waits until the newest deployment has ended. At worst, it waits for two old workers in turn, finds no
+// room for ten minutes, and then its rollback finds none either.
 func (r *busyRack) awaitDeployments() {
 	ended := func() bool { return len(slices.Collect(r.view().DeploymentsOpen())) == 0 }
-	if !r.runUntil(3*longGrace, ended) {
+	if !r.runUntil(2*longGrace+2*api.ProgressDeadlineDefault, ended) {
 		r.w.fail("a deployment does not end")
 	}
 }
