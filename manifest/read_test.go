@@ -181,7 +181,7 @@ func TestForms(t *testing.T) {
 		{"port: {port: 80, scheme: grpc}", "{80 grpc}", func(s api.ServiceSpec) any { return s.Port }},
 		{"ports: [80, 81/udp, {port: 82, protocol: UDP}, 80]", "[{80 tcp} {81 udp} {82 udp}]", func(s api.ServiceSpec) any { return s.Ports }},
 		{"{port: 80, ports: [80, 81]}", "[{81 tcp}]", func(s api.ServiceSpec) any { return s.Ports }},
-		{"agent: {ports: [8125/udp]}", "true [{8125 udp}] 0 100", func(s api.ServiceSpec) any {
+		{"agent: {ports: [8125/udp]}", "true [{8125 udp}] 75 100", func(s api.ServiceSpec) any {
 			return fmt.Sprint(s.Agent, s.Ports, s.Minimum, s.Maximum)
 		}},
 		{"agent: {enabled: false}", "false", func(s api.ServiceSpec) any { return s.Agent }},

@@ -201,3 +201,16 @@ services:
 		}
 	})
 }
+
+// TestAOneOffWaitsForTheRoomOfAnOldWorker instead of giving up after three minutes.
+func TestAOneOffWaitsForTheRoomOfAnOldWorker(t *testing.T) {
+	const large = "    scale: {count: 1, memory: 3000}\n"
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		succeeded(r, r.deploy("shop", busyWorker("one", large)))
+		succeeded(r, r.deploy("shop", busyWorker("two", large)))
+		began := time.Now()
+		if r.types("slipway run worker -a shop -- exit 0"); time.Since(began) < 10*time.Minute {
+			t.Errorf("the one-off found room after %s, so the node is not full", time.Since(began))
+		}
+	})
+}

@@ -23,8 +23,8 @@ func (v *View) switchTarget(r *api.VolumeRecord, node api.NodeID) (found api.Nod
 	return found
 }
 
-// HooksOn returns the running hooks that use a database. They are all that its move by a switch waits for, because a hook
-// is never repeated. Other clients lose their connections, as in any failover.
+// HooksOn returns the running hooks that use a database. They are all that its move by a switch waits for, because a
+// hook is never repeated. Other clients lose their connections, as in any failover.
 func (v *View) HooksOn(r *api.VolumeRecord) []*api.Process {
 	return slices.DeleteFunc(v.Borrowers(r), func(p *api.Process) bool {
 		return p.Node == "" || operationOf(p) != api.OpHook

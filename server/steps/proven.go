@@ -59,9 +59,8 @@ func isProven(v *state.View, q *api.Process) bool {
 	if !failed.IsZero() && !ready.After(failed) {
 		return false
 	}
+	served := func(s api.ServiceReceipt) bool { return s.Service == q.Service && s.Ready > 0 }
 	return deployedLike(v, q, func(d *api.Deployment) bool {
-		return !ready.IsZero() || d.Receipt != nil && slices.ContainsFunc(d.Receipt.Services, func(s api.ServiceReceipt) bool {
-			return s.Service == q.Service && s.Ready > 0
-		})
+		return !ready.IsZero() || d.Receipt != nil && slices.ContainsFunc(d.Receipt.Services, served)
 	})
 }

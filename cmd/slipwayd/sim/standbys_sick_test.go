@@ -92,8 +92,13 @@ func TestASickPrimaryIsReplacedUnlessItIsOnlyFull(t *testing.T) {
 			before := l.primaryNode()
 			l.sicken(before, sickness)
 			l.w.Run(15 * time.Second)
-			if replaced := l.primaryNode() != before; replaced != (sickness != "crowded") {
+			commitsNothing := sickness == string(frozen) || sickness == string(full)
+			if replaced := l.primaryNode() != before; replaced != commitsNothing {
 				t.Errorf("after 15 seconds, it is replaced: %t", replaced)
+			}
+			l.w.Run(50 * time.Second)
+			if replaced := l.primaryNode() != before; replaced != (sickness != "crowded") {
+				t.Errorf("after 65 seconds, it is replaced: %t", replaced)
 			}
 			l.heal()
 			l.awaitWhole(3)

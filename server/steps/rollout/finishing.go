@@ -8,7 +8,7 @@ import (
 	"slipway/server/steps"
 )
 
-// A release is live when its copies serve and the old ones were told to stop. These finish their work in the background.
+// A release is live when its copies serve and the old ones were told to stop. Those finish in the background.
 
 // exitWait is how long a deployment still waits for a copy that was told to stop. Most exit at once, and then the
 // receipt includes what their nodes found, and nobody needs to be told that they remain.

@@ -21,8 +21,20 @@ func factsOf(v *state.View, p *api.Process, nodes []*api.Node) waiting.Facts {
 	} else {
 		f.Grows = grows(v, spec.PoolName())
 	}
-	f.Queued = f.Queued || slices.ContainsFunc(f.Nodes, func(n *api.Node) bool { return queuedOn(v, p, n) })
+	f.Queued = f.Queued || slices.ContainsFunc(f.Nodes, func(n *api.Node) bool { return queuedOn(v, p, n) }) ||
+		followsOldCopy(v, p, f.Nodes)
 	return f
+}
+
+// followsOldCopy reports whether an old copy of the app of a process is about to free its room on one of some nodes.
+func followsOldCopy(v *state.View, p *api.Process, nodes []*api.Node) bool {
+	for other := range v.ProcessesOfApp(p.App) {
+		hosts := func(n *api.Node) bool { return n.ID == other.Node && n.Eligible() }
+		if other.Leaving() && slices.ContainsFunc(nodes, hosts) {
+			return true
+		}
+	}
+	return false
 }
 
 // volumeNode returns the node with the volumes that the one-offs of a service get.

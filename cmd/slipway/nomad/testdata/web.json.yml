@@ -5,6 +5,7 @@
 # Line 208, kill_timeout, left out: the import does not know it here, or another line replaces it.
 # Line 223-234, resources, left out: the import does not know it here, or another line replaces it.
 # Line 279-291, identity, left out: a process gets no token; give secrets to the app with slipway env set.
+# Line 418, max_parallel, changed: at most that many copies are missing during a deployment, and new copies start first where they can.
 services:
   site:
     image: busybox:1
@@ -29,6 +30,7 @@ services:
     deployment:
       watch: 1
       progressDeadline: 600
+      minimum: 50
     initContainer:
       image: busybox:1
       command: [sh, "-c", "echo prepared > /alloc/data/state"]
@@ -114,6 +116,5 @@ configs:
 # no effect: 401 splay
 # no effect: 416 health_check
 # no effect: 417 healthy_deadline
-# no effect: 418 max_parallel
 # no effect: 421 stagger
 # no effect: 428-438 update
