@@ -388,8 +388,9 @@ func TestDeafProcessesAreKilledAfterTheirGrace(t *testing.T) {
 		deaf := r.processes("shop")
 		began := time.Now()
 		succeeded(r, r.set("shop", map[string]string{"MODE": ""}))
+		r.await("the end of the old copy", time.Minute, func() bool { return len(r.finishing("shop")) == 0 })
 		if took := time.Since(began); took < 7*time.Second || took > 12*time.Second {
-			t.Errorf("the grace is 7 s, the deployment took %s", took)
+			t.Errorf("the grace is 7 s, and the old copy ended after %s", took)
 		}
 		p, err := r.Process(r.ctx, "shop", deaf[0].ID)
 		r.must(nil, err)

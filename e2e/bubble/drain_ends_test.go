@@ -76,7 +76,7 @@ func TestASingletonSaysWhichLeaseItWaitsFor(t *testing.T) {
 		succeeded(r, r.deploy("shop", withLeases))
 		one := r.newest("shop", "one")
 		r.stopServerOnPurpose()
-		r.machines[api.NodeID(one.Node)].powerOff()
+		r.machines[one.Node].powerOff()
 		r.startServer()
 		wait(2 * time.Minute)
 		r.types("slipway why one -a shop", "may still run on node "+one.Node, "lease was extended", "ends by 2000-01-01 00:1")

@@ -108,7 +108,8 @@ func TestTheHookAfterAPromotionWaitsForOldCode(t *testing.T) {
 		}
 
 		succeeded(r, r.deploy("shop", busyWorker("four", hook)))
-		r.types("slipway apps stop shop --yes")
+		r.types("slipway apps stop shop --yes --wait=false")
+		succeeded(r, r.end("shop", ""))
 		if left := r.processes("shop"); len(left) > 0 {
 			t.Errorf("the app is called stopped, and still has %+v", left)
 		}
@@ -123,6 +124,7 @@ func TestACopyThatMustStopFirstMayTakeItsTime(t *testing.T) {
 		if d := r.deploy("shop", busyWorker("two", singleton)); d.Status != api.DeploySucceeded || d.Receipt.Took < 15*time.Minute {
 			t.Errorf("the deployment is %s after %s: %s", d.Status, d.Receipt.Took, d.Cause)
 		}
+		succeeded(r, r.deploy("shop", strings.Replace(busyWorker("three", singleton), "900", "480", 1)))
 		r.types("slipway restart worker -a shop")
 		if r.types("slipway scale worker=0 -a shop"); len(r.runningOf("worker")) > 0 {
 			t.Error("the worker still runs after it was scaled to zero")
@@ -198,19 +200,6 @@ services:
 			if (d.Status == api.DeployFailed) != strings.Contains(change, "crash") {
 				t.Errorf("with %s, the deployment is %s: %s", change, d.Status, d.Cause)
 			}
-		}
-	})
-}
-
-// TestAOneOffWaitsForTheRoomOfAnOldWorker instead of giving up after three minutes.
-func TestAOneOffWaitsForTheRoomOfAnOldWorker(t *testing.T) {
-	const large = "    scale: {count: 1, memory: 3000}\n"
-	inBubble(t, []string{"n1"}, func(r *rack) {
-		succeeded(r, r.deploy("shop", busyWorker("one", large)))
-		succeeded(r, r.deploy("shop", busyWorker("two", large)))
-		began := time.Now()
-		if r.types("slipway run worker -a shop -- exit 0"); time.Since(began) < 10*time.Minute {
-			t.Errorf("the one-off found room after %s, so the node is not full", time.Since(began))
 		}
 	})
 }

@@ -316,3 +316,6 @@ func (o older) heldHooksUseData() bool { return o < FormatV07 }
 
 // A drain's move keeps new users from its data while a one-off uses it, although that may never end.
 func (o older) drainsClaimBesideOneOffs() bool { return o < FormatV07 }
+
+// The database that proves a backup counts as a user of the first generation on its node.
+func (o older) proofsHoldTheFirstGeneration() bool { return o < FormatV07 }

@@ -190,7 +190,8 @@ func (v *View) NoDrop(r *api.VolumeRecord, g api.Generation) *api.Error {
 			r.Name(), loss.Cause)
 	}
 	for p := range v.ProcessesAt(r) {
-		if p.Live() && p.Node == g.Node && max(1, p.Generation) == g.Number {
+		proves := p.Run != nil && p.Run.Backup != "" && !v.older().proofsHoldTheFirstGeneration() // on its own data
+		if p.Live() && p.Node == g.Node && max(1, p.Generation) == g.Number && !proves {
 			return api.Errorf(api.CodeConflict, "process %s still runs on generation %d of %s; try again when it has ended",
 				p.ID, g.Number, r.Name()).Because(api.ReasonBusy)
 		}

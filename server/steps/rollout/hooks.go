@@ -75,7 +75,7 @@ func (p *pass) runAfterHooks(d *api.Deployment) {
 		}
 	}
 	r, ok := p.v.Release(d.Release)
-	if !ok {
+	if !ok || r.Stopped { // its databases have stopped too
 		return
 	}
 	for i := range r.Services {

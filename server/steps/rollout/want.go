@@ -167,8 +167,7 @@ func (p *pass) want(svc *api.Service, release api.ReleaseID) ([]api.Want, bool) 
 // hasUsers reports whether a process of the app may still use its resources. These stop last.
 func (p *pass) hasUsers() bool {
 	for q := range p.v.ProcessesOfApp(p.app.Name) {
-		if spec, ok := p.v.Spec(q.Release, q.Service); ok && q.Live() && q.Kind != api.KindBuild && spec.Resource == "" &&
-			p.v.HeldHook(q) == nil {
+		if spec, ok := p.v.Spec(q.Release, q.Service); ok && q.Live() && q.Kind != api.KindBuild && spec.Resource == "" {
 			return true
 		}
 	}

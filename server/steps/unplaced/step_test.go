@@ -65,6 +65,20 @@ func TestABuildWaitsItsTurn(t *testing.T) {
 	}
 }
 
+func TestABuildWaitsForTheRoomOfAnOldCopy(t *testing.T) {
+	r := newRack(t)
+	key := api.ServiceKey{App: "shop", Service: "worker"}
+	r.Must(state.CreateRelease{Release: api.Release{ID: "R1", App: "shop", Services: []api.ServiceSpec{{Name: "worker"}}}},
+		state.CreateDeployment{Deployment: api.Deployment{ID: "D1", App: "shop", Release: "R1"}},
+		state.SetWant{Key: key, Want: []api.Want{{Release: "R1", Count: 1}}},
+		state.ApplyPlan{Place: []api.Group{{Key: key, Release: "R1", Copies: []api.Copy{{ID: "old", Slot: 1, Node: "n1"}}}}},
+		state.StopProcess{Process: "old", Cause: api.StopDeployment})
+	r.build("B1")
+	r.waits("B1", 15*time.Minute, true)
+	r.Must(state.Reporting("n1", map[api.ProcessID]api.ProcessStatus{"old": {State: api.StateExited}}))
+	r.waits("B1", waiting.RebootMax, false)
+}
+
 func TestABuildWaitsWhileAPoolCanGrow(t *testing.T) {
 	for _, most := range []int{1, 2} {
 		r := newRack(t)
