@@ -322,6 +322,9 @@ type Release struct {
 	AfterFailure uint64 `json:"after_failure,omitzero" since:"16"`
 	// SkipsHooks means that a later build has migrated the app's data, so its before-promote hooks do not run.
 	SkipsHooks bool `json:"skips_hooks,omitzero" since:"16"`
+	// OtherDatabase means that its variables name another database than those of the release that was active when it
+	// was made. Its hooks are then never skipped.
+	OtherDatabase bool `json:"other_database,omitzero" since:"16"`
 }
 
 // HasResource reports whether the release has a resource, in the rack or at AWS.

@@ -78,6 +78,29 @@ func TestAFailedValueStaysOut(t *testing.T) {
 	})
 }
 
+// TestACorrectionKeepsTheValuesThatFailedWithIt, but setting one of them again brings no other back.
+func TestACorrectionKeepsTheValuesThatFailedWithIt(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		succeeded(r, r.deploy("shop", codeNamed("one", "well")))
+		r.failsToDeploy("slipway env set A=1 MODE=crash --promote -a shop")
+		r.types("slipway env unset MODE --promote -a shop")
+		r.runsWith("A=1", "MODE=well")
+
+		r.types("slipway env set B=2 -a shop")
+		r.failsToDeploy("slipway env set MODE=crash --promote -a shop")
+		r.types("slipway env set MODE=fine --promote -a shop")
+		r.runsWith("A=1", "B=2", "MODE=fine")
+
+		r.build("shop", codeNamed("two", "well"), api.BuildOptions{})
+		r.failsToDeploy("slipway env set C=3 MODE=crash --promote -a shop")
+		if out, err := r.tries("slipway env set C=3 -a shop"); err != nil || strings.Contains(out, "The build of") {
+			t.Errorf("the live build is said to have failed: %v\n%s", err, out)
+		}
+		r.types("slipway env set D=4 --promote -a shop")
+		r.runsWith("CODE=one", "C=3", "MODE=fine")
+	})
+}
+
 func TestAFailedBuildStaysOut(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		succeeded(r, r.deploy("shop", codeNamed("one", "well")))
@@ -159,7 +182,8 @@ func TestOldHooksDoNotRunAfterALaterMigration(t *testing.T) {
 			succeeded(r, r.set("shop", map[string]string{"KEY": fmt.Sprint(i)}))
 		}
 		r.runsWith("CODE=one", "KEY=21")
-		r.deploysInVain(codeNamed("three", "well")) // a new build runs its hook
+		r.failsToDeploy("slipway env set DB_HOST=elsewhere --promote -a shop") // another database needs its migration
+		r.deploysInVain(codeNamed("three", "well"))                            // a new build runs its hook
 
 		r.types("slipway env unset HOOK -a shop")
 		succeeded(r, r.deploy("shop", codeNamed("four", "well")))

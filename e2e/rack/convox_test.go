@@ -424,10 +424,14 @@ func (c *convox) cancels(src string) {
 	if got := c.rack.get("shop"); got != "one GET 0\n" {
 		c.T.Errorf("the app answers %q", got)
 	}
-	if env := c.get("/apps/shop/releases/" + c.list("/apps/shop/releases")[0].ID).Env; env != "KEPT=still\nMODE=deaf\nVERSION=one" {
+	shown := func() string { return c.get("/apps/shop/releases/" + c.list("/apps/shop/releases")[0].ID).Env }
+	if env := shown(); env != "KEPT=yes\nVERSION=one" {
 		c.T.Errorf("the environment after the cancelled deployment is %q", env)
 	}
 	c.setEnv("shop", map[string]string{"MODE": ""})
+	if env := shown(); env != "KEPT=still\nMODE=\nVERSION=one" {
+		c.T.Errorf("the environment after the correction is %q", env)
+	}
 }
 
 // neighbours reaches one app from another.

@@ -47,7 +47,11 @@ func (s *Server) planEnv(v *state.View, a *api.App, base *api.Release, r *pb.Set
 	} else if r.GetParent() == newestParent {
 		code = next.pending.Code()
 	}
-	if next.env, err = releases.ChangedEnv(withUnset(old, base, r), r); err != nil {
+	from := old
+	if !named {
+		from = next.pending.Correcting(r.GetSet(), r.GetUnset())
+	}
+	if next.env, err = releases.ChangedEnv(withUnset(from, base, r), r); err != nil {
 		return next, err
 	}
 	if err := releases.KeepGenerated(code.Manifest, old, next.env, r.GetUnset()); err != nil {

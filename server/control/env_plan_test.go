@@ -70,6 +70,7 @@ func (h *appModel) set(t testingT, r *pb.SetEnvRequest, promote bool) *api.Relea
 		t.Fatal(err)
 	}
 	maps.Copy(h.vars, r.GetSet())
+	h.takeCompanions(t, r.GetSet())
 	made, _ := h.r.View().Release(info.ID)
 	d, any := h.r.View().Deployment(h.app().Deployment)
 	if h.app().Release == "" && (!any || d.Status.Ended()) && promote {
@@ -79,6 +80,25 @@ func (h *appModel) set(t testingT, r *pb.SetEnvRequest, promote bool) *api.Relea
 		h.promote(t, made.ID)
 	}
 	return made
+}
+
+// takeCompanions accepts the values that have come back with a change, if it corrects a deployment that had them.
+func (h *appModel) takeCompanions(t testingT, set map[string]string) {
+	next := h.env(t, "")
+	for d := range h.r.View().Deployments("shop") {
+		if d.Status == api.DeploySucceeded || d.Previous == "" {
+			continue
+		}
+		tried, before := h.env(t, d.Release), h.env(t, d.Previous)
+		for name, value := range set {
+			old, had := before[name]
+			failed, has := tried[name]
+			if (old != failed || had != has) && (value != failed || !has) {
+				maps.DeleteFunc(tried, func(other, v string) bool { now, is := next[other]; return !is || now != v })
+				maps.Copy(h.vars, tried)
+			}
+		}
+	}
 }
 
 func (h *appModel) promote(t testingT, id api.ReleaseID) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"slipway/api"
+	"slipway/api/pattern"
 	"slipway/raftstore/state"
 )
 
@@ -16,7 +17,7 @@ func HasHooks(r *api.Release) bool {
 // live, and a later build has migrated the data since: many tools refuse a schema that their code does not know. Other
 // changes of variables run the hooks, because they may lead to another database.
 func SkipsHooks(v *state.View, r *api.Release) bool {
-	if r.SkipsHooks || !HasHooks(r) {
+	if r.SkipsHooks || r.OtherDatabase || !HasHooks(r) {
 		return r.SkipsHooks
 	}
 	active := activeRelease(v, r.App)
@@ -37,4 +38,33 @@ func SkipsHooks(v *state.View, r *api.Release) bool {
 		}
 	}
 	return false
+}
+
+// decideHooks records in a sealed release whether its before-promote hooks are skipped.
+func (mk *Maker) decideHooks(v *state.View, r *api.Release) error {
+	if active := activeRelease(v, r.App); active != nil && active.Build == r.Build && HasHooks(r) {
+		changes, err := mk.changesBetween(active, r)
+		if err != nil {
+			return err
+		}
+		r.OtherDatabase = namesOtherDatabase(changes)
+	}
+	r.SkipsHooks = SkipsHooks(v, r)
+	return nil
+}
+
+var (
+	// databaseVariable matches the usual names of variables that say where a database is.
+	databaseVariable = pattern.New(`(?i)(^|_)(DB|DATABASE|DATASOURCE|PG|POSTGRES|POSTGRESQL|MYSQL|MARIADB|MONGO|MONGODB)` +
+		`(_.*_|_)?(URL|URI|DSN|HOST|PORT|NAME|DB|DATABASE|PATH)$`)
+	// loginOrOptions matches the parts of a database's URL that do not say where it is.
+	loginOrOptions = pattern.New(`^.*@|\?.*$`)
+)
+
+// namesOtherDatabase reports whether changed variables lead to another database. A new password does not.
+func namesOtherDatabase(c Changes) bool {
+	return slices.ContainsFunc(c.Names(), func(name string) bool {
+		return databaseVariable.MatchString(name) &&
+			loginOrOptions.ReplaceAllString(c.From[name], "") != loginOrOptions.ReplaceAllString(c.To[name], "")
+	})
 }

@@ -25,6 +25,21 @@ type Start struct {
 	Outdated bool
 	// AfterFailure is the api.Release.AfterFailure of a release that is made from this.
 	AfterFailure uint64
+	// attempts are the changes of the live build's variables that Env leaves out, one for each failed deployment.
+	attempts []Changes
+}
+
+// Correcting returns the variables to which a change applies. Whoever corrects one of the values that have failed
+// together has found the cause, and still wants the others.
+func (s Start) Correcting(set map[string]string, unset []string) map[string]string {
+	env := s.Env
+	for _, failed := range s.attempts {
+		changed := withValueOf(failed.To, set, slices.AppendSeq(slices.Clone(unset), maps.Keys(set))...)
+		if slices.ContainsFunc(failed.Names(), func(name string) bool { return !sameValue(name, changed, failed.To) }) {
+			env = failed.AppliedTo(env)
+		}
+	}
+	return env
 }
 
 // Code returns the release with the build that a saved change gets.
@@ -70,10 +85,13 @@ func (mk *Maker) StartAt(v *state.View, newest, live *api.Release) (s Start, err
 		if err != nil {
 			return s, err
 		}
-		for _, name := range failed.Names() {
-			if sameValue(name, s.Env, failed.To) {
-				s.Env, s.Outdated = withValueOf(s.Env, failed.From, name), true
-			}
+		failed = failed.Without(func(name string) bool { return !sameValue(name, s.Env, failed.To) })
+		if failed.Empty() {
+			continue
+		}
+		s.Env, s.Outdated = withValueOf(s.Env, failed.From, failed.Names()...), true
+		if tried.Build == live.Build {
+			s.attempts = append(s.attempts, failed)
 		}
 	}
 	return s, nil

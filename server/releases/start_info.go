@@ -31,7 +31,7 @@ func (mk *Maker) DescribeStart(v *state.View, a *api.App) (*api.NextRelease, err
 		NotLive: NewChanges(live, s.Env).Diff(), Outdated: s.Outdated && !HasFailed(v, s.Newest),
 	}
 	if d, ok := v.Deployment(a.Deployment); ok && didNotGoLive(d) {
-		if r, ok := v.Release(d.Release); ok && r.Build != next.Build {
+		if r, ok := v.Release(d.Release); ok && r.Build != next.Build && r.Build != active.Build {
 			next.FailedBuild = r.Number
 		}
 	}
