@@ -87,7 +87,7 @@ func (r *rack) afterHooks(app api.AppName) map[int]string {
 	return statuses
 }
 
-// TestTheHookAfterAPromotionWaitsForOldCode, holds up nothing meanwhile, and never runs once its release is replaced.
+// TestTheHookAfterAPromotionWaitsForOldCode, runs before the next new code, and never after a rollback.
 func TestTheHookAfterAPromotionWaitsForOldCode(t *testing.T) {
 	const hook = "    resources: [usual]\n    hooks: {after-promote: [exit, '0']}\n"
 	inBubble(t, []string{"n1"}, func(r *rack) {
@@ -108,6 +108,15 @@ func TestTheHookAfterAPromotionWaitsForOldCode(t *testing.T) {
 		}
 
 		succeeded(r, r.deploy("shop", busyWorker("four", hook)))
+		next, err := r.Promote(r.ctx, "shop", string(r.build("shop", busyWorker("five", ""), api.BuildOptions{})))
+		r.must(nil, err)
+		wait(time.Minute)
+		r.types("slipway why -a shop", "the after-promote hook of the live release runs first", "slipway ps stop --kill")
+		if succeeded(r, r.end("shop", next.ID)); r.afterHooks("shop")[5] != "complete" {
+			t.Errorf("the next deployment has overtaken the hook: %v", r.afterHooks("shop"))
+		}
+
+		succeeded(r, r.deploy("shop", busyWorker("six", hook)))
 		r.types("slipway apps stop shop --yes --wait=false")
 		succeeded(r, r.end("shop", ""))
 		if left := r.processes("shop"); len(left) > 0 {

@@ -34,7 +34,8 @@ func (v *View) HeldHook(hook *api.Process) *api.Blocker {
 		return nil
 	}
 	if a, ok := v.App(hook.App); ok {
-		if d, ok := v.Deployment(a.Deployment); ok && !d.Status.Ended() && d.ID != hook.Run.Deployment {
+		if d, ok := v.Deployment(a.Deployment); ok && !d.Status.Ended() && d.ID != hook.Run.Deployment &&
+			v.HookAhead(d) == nil {
 			return &api.Blocker{
 				Kind: api.OpDeployment, ID: api.OperationID(d.ID), Text: fmt.Sprintf("deployment %s has not ended", d.ID),
 			}
@@ -48,6 +49,27 @@ func (v *View) HeldHook(hook *api.Process) *api.Blocker {
 	return nil
 }
 
+// HookAhead returns a hook of the live release that was still waiting for old copies when a deployment of new code
+// began; nil for none. The deployment lets it finish first. A rollback overtakes such a hook, and so does a change of
+// variables, which runs the same one again.
+func (v *View) HookAhead(d *api.Deployment) (hook *api.Process) {
+	for p := range v.ProcessesOfApp(d.App) {
+		if p.Live() && p.Run != nil && p.Run.Hook == api.HookAfter && p.Release == d.Previous &&
+			(p.Observed.Started.IsZero() || p.Observed.Started.After(d.Created)) {
+			hook = p
+		}
+	}
+	if hook == nil || d.Status != api.DeployRunning || d.Cancel || !v.hasNewCode(d) {
+		return nil
+	}
+	for p := range v.ProcessesOfApp(d.App) {
+		if v.runsCode(p) && !p.Leaving() && !v.SameProcesses(p.Release, d.Previous, p.Service) {
+			return nil // another release has begun to take over, so the hook could never start
+		}
+	}
+	return hook
+}
+
 // HeldMigration returns what the hooks of a deployment, and its services that run once, wait for; nil for nothing. New
 // migrations are written so that the live code survives them, but they may break the code from before it. A build that
 // has been live brings no new migrations, so a rollback or a change of variables never waits.
@@ -57,7 +79,7 @@ func (v *View) HeldMigration(d *api.Deployment) *api.Blocker {
 		if !p.Leaving() || !v.runsCode(p) || v.SameProcesses(p.Release, d.Previous, p.Service) {
 			continue
 		}
-		if build := v.buildOf(p.Release); build != live && build != next && next != live && !v.wasLive(d.App, next) {
+		if build := v.buildOf(p.Release); build != live && build != next && v.hasNewCode(d) {
 			return v.oldCopy(p)
 		}
 	}
@@ -71,14 +93,15 @@ func (v *View) buildOf(id api.ReleaseID) api.BuildID {
 	return ""
 }
 
-// wasLive reports whether a deployment of a build has succeeded.
-func (v *View) wasLive(app api.AppName, build api.BuildID) bool {
-	for d := range v.Deployments(app) {
-		if d.Status == api.DeploySucceeded && v.buildOf(d.Release) == build {
-			return true
+// hasNewCode reports whether the build of a deployment has never been live.
+func (v *View) hasNewCode(d *api.Deployment) bool {
+	build := v.buildOf(d.Release)
+	for earlier := range v.Deployments(d.App) {
+		if earlier.Status == api.DeploySucceeded && v.buildOf(earlier.Release) == build {
+			return false
 		}
 	}
-	return false
+	return build != v.buildOf(d.Previous)
 }
 
 // oldCopy describes a copy whose end something waits for.

@@ -295,7 +295,7 @@ func serviceInfo(v *state.View, app api.AppName, r *api.Release, spec *api.Servi
 	}
 	if a, ok := v.App(app); ok && info.Waiting == "" {
 		info.Waiting = cmp.Or(steps.AwaitedData(v, a, r.ID, spec), steps.Awaited(v, a, r.ID, spec),
-			steps.WaitsFor(v, a, r.ID, spec), steps.AwaitedCopy(v, a, r.ID, spec))
+			steps.WaitsFor(v, a, r.ID, spec), cmp.Or(steps.AwaitedOldCode(v, a, r.ID, spec), &api.Blocker{}).Text)
 	}
 	releases.Address(&info, v, app, spec, state.MainOf(r.Services))
 	return info

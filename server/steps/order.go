@@ -38,22 +38,36 @@ func WaitsFor(v *state.View, a *api.App, release api.ReleaseID, spec *api.Servic
 	return ""
 }
 
-// AwaitedCopy says which old copy keeps the migration of a service from starting; "" for none.
-func AwaitedCopy(v *state.View, a *api.App, release api.ReleaseID, spec *api.ServiceSpec) string {
-	hook, d := api.HookBefore, deploying(v, a, release)
+// AwaitedOldCode returns what a deployment needs to end before a service can go on; nil for nothing. That is an old copy
+// which the service's migration could break, or the hook after the last promotion.
+func AwaitedOldCode(v *state.View, a *api.App, release api.ReleaseID, spec *api.ServiceSpec) *api.Blocker {
+	d := deploying(v, a, release)
+	if d == nil {
+		return nil
+	}
+	if hook := v.HookAhead(d); hook != nil {
+		if _, stays := v.Spec(release, hook.Service); stays && hook.Service != spec.Name || spec.Resource != "" {
+			return nil
+		}
+		text := fmt.Sprintf("the %s hook of the live release runs first", api.HookAfter)
+		if hook.Waiting != "" {
+			text += ", and waits: " + hook.Waiting
+		}
+		return &api.Blocker{Kind: api.OpHook, ID: api.OperationID(hook.ID), Text: text}
+	}
+	hook := api.HookBefore
 	if spec.Once {
 		hook = api.HookOnce
+	} else if d.Hooked || !slices.Contains(spec.Hooks, hook) {
+		return nil
 	}
-	if d == nil || !spec.Once && (d.Hooked || !slices.Contains(spec.Hooks, hook)) {
-		return ""
+	_, ran := v.HookRun(d.ID, api.ServiceKey{App: a.Name, Service: spec.Name}, hook)
+	b := v.HeldMigration(d)
+	if ran || b == nil {
+		return nil
 	}
-	if _, ran := v.HookRun(d.ID, api.ServiceKey{App: a.Name, Service: spec.Name}, hook); ran {
-		return ""
-	}
-	if b := v.HeldMigration(d); b != nil {
-		return "its migration could break older code, and " + b.Text
-	}
-	return ""
+	b.Text = "its migration could break older code, and " + b.Text
+	return b
 }
 
 // deploying returns the deployment that moves an app forward to a release; nil for none.

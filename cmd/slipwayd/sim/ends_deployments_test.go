@@ -51,7 +51,7 @@ func (r *busyRack) watchDeployments() {
 }
 
 // needsWorkerGone reports whether a worker is finishing its job that a deployment has to wait for: its replacement must
-// not run beside it, or a migration must not.
+// not run beside it, or a hook must not.
 func (r *busyRack) needsWorkerGone(d *watchedDeployment) bool {
 	for q := range r.view().LiveOf(api.ServiceKey{App: busyApp, Service: "worker"}) {
 		if q.Desired != api.DesiredRun && (r.singleton || r.hooks && !d.rollback && r.buildOf(q) != r.liveRelease().Build) {

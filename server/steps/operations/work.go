@@ -83,8 +83,10 @@ func heldDeployment(v *state.View, d *api.Deployment) *api.Blocker {
 		if b := heldService(v, s.Key); b != nil {
 			return b
 		}
-		if spec, ok := v.Spec(d.Release, s.Key.Service); ok && steps.AwaitedCopy(v, a, d.Release, spec) != "" {
-			return v.HeldMigration(d)
+		if spec, ok := v.Spec(d.Release, s.Key.Service); ok {
+			if b := steps.AwaitedOldCode(v, a, d.Release, spec); b != nil {
+				return b
+			}
 		}
 	}
 	return nil

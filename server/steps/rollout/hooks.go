@@ -65,6 +65,15 @@ func (p *pass) runBeforeHooks(d *api.Deployment) (running bool, failure *api.Fai
 	return false, nil
 }
 
+// awaitAfterHook reports whether a deployment must not begin, because the hook after the last promotion comes first.
+func (p *pass) awaitAfterHook(d api.Deployment) bool {
+	if p.v.HookAhead(&d) == nil {
+		return false
+	}
+	p.keep(d.Previous)
+	return true
+}
+
 // runAfterHooks runs the hooks that come after a deployment; see state.View.HeldHook for when they start. If one fails,
 // the release stays in force. Those of an earlier release that have not started never will.
 func (p *pass) runAfterHooks(d *api.Deployment) {

@@ -125,7 +125,8 @@ func (p *pass) step() {
 
 // forward moves the app towards the deployment's release, or starts to roll back.
 func (p *pass) forward(d api.Deployment) {
-	if p.awaitImages(d) || p.awaitData(d) || p.awaitDetachBackup(d) || p.awaitRehearsal(d) || p.awaitBackups(d) {
+	if p.awaitImages(d) || p.awaitData(d) || p.awaitDetachBackup(d) || p.awaitRehearsal(d) || p.awaitAfterHook(d) ||
+		p.awaitBackups(d) {
 		return
 	}
 	if !d.Cancel && p.awaken(d.Release) || p.awaitFinalBackup(d) {
@@ -164,7 +165,8 @@ func (p *pass) progress(d api.Deployment) {
 		if q.Ready && q.ReadyAt.After(newest) && p.uses(d.Release, q) {
 			newest = q.ReadyAt
 		}
-		if finished := p.in.Past(q.Observed.Finished); (isOnce(q) || wasStopped(q)) && finished.After(newest) {
+		isHook := q.Run != nil && q.Run.Hook != ""
+		if finished := p.in.Past(q.Observed.Finished); (isHook || wasStopped(q)) && finished.After(newest) {
 			newest = finished
 		}
 	}
