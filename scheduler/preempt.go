@@ -112,7 +112,7 @@ func (r *run) promise(nodes *search, i int32, waiting *reasons) {
 		waiting.reason = api.ReasonTasksGiveWay
 		return
 	}
-	waiting.hold(1, "room is being made on node %s", nodes.c.ids[i])
+	waiting.hold(1, "room is being made on node %s", nodes.c.nodes[i].Name)
 }
 
 // fullNodes returns the nodes that lack only free resources, in ID order.

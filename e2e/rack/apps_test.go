@@ -63,7 +63,7 @@ func (r *rack) processes(app string) []api.ProcessInfo {
 	return r.list(client.ProcessFilter{App: api.AppName(app), All: true})
 }
 
-// live lists the copies that run.
+// live lists the copies that run, without old ones that were told to stop.
 func (r *rack) live(app string) (out []api.ProcessInfo) {
 	r.T.Helper()
 	if r.usesAReleasedCLI() { // the current client refuses the racks of most releases
@@ -72,7 +72,8 @@ func (r *rack) live(app string) (out []api.ProcessInfo) {
 		}
 		return out
 	}
-	return r.list(client.ProcessFilter{App: api.AppName(app)})
+	return slices.DeleteFunc(r.list(client.ProcessFilter{App: api.AppName(app)}),
+		func(p api.ProcessInfo) bool { return !p.FinishBy.IsZero() })
 }
 
 func (r *rack) usesAReleasedCLI() bool {
@@ -168,13 +169,11 @@ func livenessReplaces(t *testing.T, r *rack) {
 	contains(t, "the log", r.Must("logs", "--no-follow", "--process", string(old), "-a", "lively"), "liveness check failed")
 }
 
-// fadeGoesBack deploys a release whose copies fail their checks after a while, and before the
-// old copy has gone: that takes its time, far more than two of the new ones live.
+// fadeGoesBack deploys a release whose copies fail their checks after a while, but while they are still watched.
 func fadeGoesBack(t *testing.T, r *rack) {
-	src := r.source("fade", 1, strings.Replace(live, "grace: 2\n", "grace: 20\n", 1))
-	r.Must("deploy", src, "-a", "fade")
-	r.Must("env", "set", "MODE=stubborn", "--promote", "-a", "fade")
-	out, code := r.Slipway("env", "set", "MODE=fade", "VERSION=two", "--promote", "-a", "fade")
+	r.Must("deploy", r.source("fade", 1, live), "-a", "fade")
+	r.Must("env", "set", "MODE=fade", "VERSION=two", "-a", "fade")
+	out, code := r.Slipway("deploy", r.source("fade", 1, live+"    deployment:\n      watch: 60\n"), "-a", "fade")
 	if code != 10 {
 		t.Errorf("exit code %d\n%s", code, out)
 	}
@@ -191,8 +190,12 @@ func stubbornIsKilled(t *testing.T, r *rack) {
 	old := r.live("stubborn")[0].ID
 	began := time.Now()
 	r.Must("env", "set", "MODE=", "--promote", "-a", "stubborn")
+	r.Await("the end of the old copy", time.Minute, func() (string, bool) {
+		p, err := r.Process(t.Context(), "stubborn", old)
+		return p.Status, err == nil && !p.Ended.IsZero()
+	})
 	if took := time.Since(began); took < 2*time.Second {
-		t.Errorf("with a grace of 2 s the deployment took only %s", took)
+		t.Errorf("with a grace of 2 s, the old copy ended after %s", took)
 	}
 	const says = "ignored SIGTERM for 2s and was killed"
 	contains(t, "why", r.Must("why", string(old), "-a", "stubborn"), says)

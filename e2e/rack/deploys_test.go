@@ -79,15 +79,13 @@ func (r *rack) calm(app string) api.AppInfo {
 	return info
 }
 
-// slow is an app whose old copies take two seconds to go, so that a test can look into the
-// middle of a deployment.
-const slow = "    termination:\n      grace: 2\n"
+// slow is an app whose new copies are watched for two seconds, so that a test can look into the middle of a deployment.
+const slow = "    deployment:\n      watch: 2\n"
 
 func (r *rack) slowApp(app string) (src string) {
 	r.T.Helper()
 	src = r.source(app, 1, slow)
 	r.Must("deploy", src, "-a", app)
-	r.Must("env", "set", "MODE=stubborn", "--promote", "-a", app)
 	return src
 }
 
@@ -101,7 +99,7 @@ func deployOutlivesItsCLI(t *testing.T, r *rack) {
 	})
 	kill(syscall.SIGKILL)
 	attached := r.Must("deploy", "--attach", "-a", "orphan")
-	contains(t, "deploy --attach", attached, "web v4 is live (1/1")
+	contains(t, "deploy --attach", attached, "web v3 is live (1/1")
 	if got := r.get("orphan"); got != "two GET 0\n" {
 		t.Errorf("the app answers %q", got)
 	}
