@@ -94,14 +94,10 @@ func (c *cloud) state() (int, error) {
 	return len(c.uses), c.failed
 }
 
-// TestAPoolGrows: a pool gets a machine when a deployment does not fit, and gives it back when the deployment is gone.
-// An app that uses the new machine meanwhile answers all the time.
-func TestAPoolGrows(t *testing.T) {
-	need.Long(t)
-	t.Parallel()
-	c := &cloud{uses: map[string]*rig.Part{}}
-	var path string
-	r := &rack{rig.Start(t, rig.Config{Servers: 1, Nodes: 1, Spares: 2, Flags: []string{"--debug"},
+// startWithCloud starts a rack of one node, and a cloud with the path of its provider program. stop ends the cloud.
+func startWithCloud(t *testing.T) (r *rack, c *cloud, path string, stop func()) {
+	c = &cloud{uses: map[string]*rig.Part{}}
+	r = &rack{rig.Start(t, rig.Config{Servers: 1, Nodes: 1, Spares: 2, Flags: []string{"--debug"},
 		Prepare: func(r *rig.Rack) []string {
 			c.dir, path = r.File("cloud"), filepath.Join(r.File("programs"), "cloud.sh")
 			for _, dir := range []string{c.dir, filepath.Dir(path)} {
@@ -117,15 +113,51 @@ func TestAPoolGrows(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { c.run(ctx, r.Spares()) })
-	t.Cleanup(func() {
+	stop = func() {
 		cancel()
 		running.Wait()
-	})
+	}
+	t.Cleanup(stop)
+	return r, c, path, stop
+}
+
+// TestAServiceOnEveryNodeDoesNotKeepAMachine with its volume, which gets a last backup.
+func TestAServiceOnEveryNodeDoesNotKeepAMachine(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	r, c, path, _ := startWithCloud(t)
+	r.BaseImages("busybox")
+	r.Must("pools", "set", "batch", "--min", "0", "--max", "1", "--provider", "command", "--program", path, "--idle", "20s")
+	r.Must("deploy", "-a", "batch", r.Source("batch", `services:
+  shipper:
+    image: busybox
+    command: [sh, -c, "trap 'exit 0' TERM; date > /positions/p; while :; do sleep 1; done"]
+    agent: true
+    pool: batch
+    volumes: [/positions]
+    scale: {cpu: 200, memory: 32}
+jobs:
+  pay: {image: busybox, command: [sleep, "15"], pool: batch, tasks: 4, cpu: 450, memory: 32}
+`))
+	r.Must("jobs", "run", "pay", "-a", "batch")
+	r.nodes(c, 2)
+	r.nodes(c, 1)
+	if backups := r.Must("backups", "-a", "batch"); !strings.Contains(backups, "shipper") {
+		t.Errorf("the volume has no backup:\n%s", backups)
+	}
+}
+
+// TestAPoolGrows: a pool gets a machine when a deployment does not fit, and gives it back when the deployment is gone.
+// An app that uses the new machine meanwhile answers all the time.
+func TestAPoolGrows(t *testing.T) {
+	need.Long(t)
+	t.Parallel()
+	r, c, path, stop := startWithCloud(t)
 	r.deploy("shop", 2)
 	r.Must("pools", "set", "default", "--min", "1", "--max", "3", "--provider", "command", "--program", path,
 		"--idle", "10s")
 
-	first, err := r.Client.Nodes(ctx)
+	first, err := r.Client.Nodes(t.Context())
 	if err != nil || len(first) == 0 {
 		t.Fatal(err)
 	}
@@ -156,8 +188,7 @@ func TestAPoolGrows(t *testing.T) {
 		}
 		return out, true
 	})
-	cancel()
-	running.Wait()
+	stop()
 	r.growsAtAWS(big, load)
 }
 
