@@ -75,6 +75,11 @@ func (in Input) Past(t time.Time) time.Time {
 	return t
 }
 
+// StartedBy reports whether a process had started before a time.
+func StartedBy(p *api.Process, at time.Time) bool {
+	return !p.Observed.Started.IsZero() && p.Observed.Started.Before(at) && p.Created.Before(at)
+}
+
 // Later returns the later of two times.
 func Later(a, b time.Time) time.Time {
 	if b.After(a) {

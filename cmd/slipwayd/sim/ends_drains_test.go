@@ -51,12 +51,13 @@ func (r *busyRack) left(d *drain) []*api.Process {
 func (r *busyRack) finishDrain(d *drain) {
 	empty := func() bool { return len(r.left(d)) == 0 }
 	for round := 0; !r.runUntil(r.drainTime(), empty); round++ {
-		if round == 0 {
-			r.checkAppWorks()
-			continue
-		}
-		if round > 4 || !r.removeBlocker(d) {
+		switch remedy := r.remedy(d); {
+		case remedy == nil || round > 4:
 			r.w.fail("the drain of %s does not end, and names no true blocker: %+v", d.node.id, r.plan(d))
+		case round == 0:
+			r.checkAppWorks()
+		default:
+			remedy()
 		}
 	}
 	if d.reboot && len(r.w.broken) == 0 {
@@ -89,23 +90,21 @@ func (r *busyRack) plan(d *drain) api.DrainPlan {
 	return plan
 }
 
-// removeBlocker does what a person would do after reading why a drain waits. It reports whether any reason was true.
-func (r *busyRack) removeBlocker(d *drain) bool {
+// remedy returns what a person would do after reading why a drain waits; nil if none of the reasons is true.
+func (r *busyRack) remedy(d *drain) func() {
 	for _, m := range r.plan(d).Moves {
 		for q := range r.view().ProcessesOfApp(busyApp) {
 			isOneOff := q.Live() && q.Kind == api.KindRun && q.Run.Hook == ""
 			usesData := m.Service != "resource-db" || !r.standbys // a switch to a standby does not wait for clients
 			if isOneOff && (m.Process == q.ID || usesData && strings.Contains(m.Reason, string(q.ID))) {
-				r.must(state.StopProcess{Process: q.ID, Cause: api.StopRequested, Reason: "the drain waits for it"})
-				return true
+				return func() { r.must(state.StopProcess{Process: q.ID, Cause: api.StopRequested}) }
 			}
 		}
 		if m.Wait != "" && r.lacksRoom(m.Service) {
-			r.addNode()
-			return true
+			return r.addNode
 		}
 	}
-	return false
+	return nil
 }
 
 // checkAppWorks checks that the app can run its timer and deploy.

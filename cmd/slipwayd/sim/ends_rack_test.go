@@ -58,6 +58,9 @@ func newBusyRack(seed uint64) *busyRack {
 	r.deploy(r.build(good), false)
 	r.awaitDeployments()
 	r.awaitWhole()
+	if !r.tight {
+		r.scaleUpAndDown()
+	}
 	if r.unhealthy {
 		r.sickenWeb()
 	}
@@ -153,6 +156,16 @@ func (r *busyRack) must(c state.Command) {
 	if err := r.w.Apply("ann", c).Err; err != nil {
 		r.w.fail("%s is refused: %v", c.Type(), err)
 	}
+}
+
+// scaleUpAndDown leaves gaps between the slots of web, as a rack has them after a while.
+func (r *busyRack) scaleUpAndDown() {
+	key := api.ServiceKey{App: busyApp, Service: "web"}
+	r.must(state.SetScale{Key: key, Override: &api.ScaleOverride{Count: new(r.copies + 2)}})
+	r.run(5 * time.Second)
+	r.sickenWeb() // so that the last copy is not always the first to go
+	r.must(state.SetScale{Key: key})
+	r.run(5 * time.Second)
 }
 
 func (r *busyRack) sickenWeb() {

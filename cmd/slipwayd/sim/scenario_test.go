@@ -451,3 +451,32 @@ func TestAClusterWithAMemberDownLosesNoOther(t *testing.T) {
 	w.minimum[key] = 2
 	check(t, w, w.Await(w.Promote("shop", w.Release("shop", good, store)), 5*time.Minute), api.DeploySucceeded)
 }
+
+// TestADrainAfterAScaleDown: a successor takes the slot of the copy that it replaces, although a lower one is free. So
+// the drain does not wait for an unhealthy copy on another node.
+func TestADrainAfterAScaleDown(t *testing.T) {
+	w, key := NewWorld(19, 3), api.ServiceKey{App: "shop", Service: "web"}
+	first(t, w, Web(3, 50, 200))
+	inSlot := func(slot int) (*api.Process, *node) {
+		for q := range w.State.View().LiveOf(key) {
+			if q.HoldsSlot() && q.Slot == slot {
+				return q, w.byID[q.Node]
+			}
+		}
+		t.Fatalf("slot %d is empty\n%s", slot, w.Trace())
+		return nil, nil
+	}
+	for _, slot := range []int{1, 2} { // the scale-down takes the first
+		q, n := inSlot(slot)
+		n.procs[q.ID].l.Status.Health = api.HealthUnhealthy
+		n.step(n.procs[q.ID])
+		w.Run(time.Second)
+		w.Apply("ann", state.SetScale{Key: key, Override: &api.ScaleOverride{Count: new(2)}})
+		w.Run(5 * time.Second)
+	}
+	q, n := inSlot(3)
+	w.Apply("ann", state.UpdateNode{Node: n.id, Draining: new(true)})
+	if w.Run(time.Minute); n.procs[q.ID] != nil {
+		t.Errorf("%s is still on the draining node\n%s", q.ID, w.Trace())
+	}
+}

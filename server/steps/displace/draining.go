@@ -21,7 +21,8 @@ func (p *pass) draining(n *api.Node) {
 		case isCopy && spec.Agent:
 			perNode = append(perNode, q)
 		case q.Kind == api.KindStandby, q.Kind == api.KindPurge, q.Helps(): // a deadline never interrupts work on data
-		case overdue && q.Created.Before(n.DrainDeadline): // later work is only here because its data is
+		case overdue && (steps.StartedBy(q, n.DrainDeadline) || !known || !spec.LendsVolumes()):
+			// Later work is only here because its data is.
 			p.stop(q, api.StopShutdown, "the drain of node "+n.Name+" has reached its deadline")
 		case isCopy:
 			copies = append(copies, q)
