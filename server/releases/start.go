@@ -25,7 +25,7 @@ type Start struct {
 	Outdated bool
 	// AfterFailure is the api.Release.AfterFailure of a release that is made from this.
 	AfterFailure uint64
-	// attempts are the changes of the live build's variables that Env leaves out, one for each failed deployment.
+	// attempts are the changes of the live code's variables that Env leaves out, one for each failed deployment.
 	attempts []Changes
 }
 
@@ -90,7 +90,7 @@ func (mk *Maker) StartAt(v *state.View, newest, live *api.Release) (s Start, err
 			continue
 		}
 		s.Env, s.Outdated = withValueOf(s.Env, failed.From, failed.Names()...), true
-		if tried.Build == live.Build {
+		if sameCode(v, live, tried) && !GoesBack(v, live, tried) {
 			s.attempts = append(s.attempts, failed)
 		}
 	}

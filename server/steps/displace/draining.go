@@ -6,7 +6,8 @@ import (
 )
 
 // draining takes the processes off a node that drains, whichever release they belong to. Copies with volumes follow
-// their data (package drain), and work that ends by itself may do so until the deadline.
+// their data (package drain), and work that ends by itself may do so until the deadline. Work that starts after the
+// deadline is spared, because it is only on the node to reach its volume.
 func (p *pass) draining(n *api.Node) {
 	reason := "node " + n.Name + " is draining"
 	overdue := !n.DrainDeadline.IsZero() && p.reached(n.DrainDeadline)
@@ -22,7 +23,6 @@ func (p *pass) draining(n *api.Node) {
 			perNode = append(perNode, q)
 		case q.Kind == api.KindStandby, q.Kind == api.KindPurge, q.Helps(): // a deadline never interrupts work on data
 		case overdue && (steps.StartedBy(q, n.DrainDeadline) || !known || !spec.LendsVolumes()):
-			// Later work is only here because its data is.
 			p.stop(q, api.StopShutdown, "the drain of node "+n.Name+" has reached its deadline")
 		case isCopy:
 			copies = append(copies, q)
