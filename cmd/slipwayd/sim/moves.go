@@ -63,6 +63,8 @@ func (m *move) step() {
 		next = end
 	case r.Move.Status == api.MoveRequested:
 		next = state.StartMove{App: r.App, Volume: r.ID, Generation: into.Number}
+	case r.Move.Status == api.MoveCopying && v.ClaimDue(r):
+		next = state.ClaimData{App: r.App, Volume: r.ID}
 	case r.Move.Status == api.MoveCopying:
 		next = state.PauseMove{App: r.App, Volume: r.ID, Generation: into.Number}
 	case m.copied:
