@@ -3,6 +3,7 @@ package machines
 import (
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -20,9 +21,10 @@ func TestBenchReboots(t *testing.T) {
 	l.bin = programs.OfRacks(t)
 	release := filepath.Dir(l.deb("../..", "v9.0.0", l.bin))
 	l.must(install(release, l.boxes[0].root(), l.boxes[1].root(), l.boxes[2].root())...)
+	l.writeReady()
 	sql := l.ledger()
 	sql("CREATE TABLE kept AS SELECT generate_series(1, 100000) AS n; CHECKPOINT")
-	file := sql("SELECT pg_relation_filepath('kept')")
+	file := strings.TrimSpace(sql("SELECT pg_relation_filepath('kept')"))
 	before, began := l.inodes(file), time.Now()
 	l.must("nodes", "reboot", "--all", "--yes", "--grace", "1s")
 	took, copied := time.Since(began), 0
@@ -31,7 +33,7 @@ func TestBenchReboots(t *testing.T) {
 			copied++
 		}
 	}
-	if got := sql("SELECT count(*) FROM kept"); got != "100000" {
+	if got := strings.TrimSpace(sql("SELECT count(*) FROM kept")); got != "100000" {
 		t.Errorf("the table has %s rows after the reboots", got)
 	}
 	rows.Add("reboot_full_copies", float64(copied), "copies", "goal", 0,
@@ -51,7 +53,7 @@ func (l *lab) inodes(file string) map[string]string {
 	inodes := map[string]string{}
 	for _, p := range copies {
 		if p.Kind == api.KindService || p.Kind == api.KindStandby {
-			inodes[p.Node] = l.must("exec", string(p.ID), "-a", "ledger", "--", "sh", "-c", `stat -c '%i %w' "$PGDATA/$0"`, file)
+			inodes[p.Node] = l.must("exec", string(p.ID), "-a", "ledger", "--", "sh", "-c", `stat -c %i "$PGDATA/$0"`, file)
 		}
 	}
 	return inodes

@@ -41,10 +41,16 @@ func (l *lab) byHand() {
 	l.must("login", addr, "--ca", data+"machine/trust.pem", "--token", l.local("cat", data+"admin.token"))
 	rack := l.dial()
 	l.await("the released rack", func() (string, bool) { return l.whole(rack, 3, 5, released.Version) })
-	ready, err := json.Marshal(map[string]string{"addr": addr, "registry": first.Addr().String() + ":7421",
+	l.writeReady()
+}
+
+// writeReady writes the file with which slipwayd image push finds the rack of the first machine.
+func (l *lab) writeReady() {
+	host, data := l.boxes[0].Addr().String(), l.boxes[0].Dir()+"/lib/slipway/server/"
+	ready, err := json.Marshal(map[string]string{"addr": host + ":7420", "registry": host + ":7421",
 		"ca": data + "machine/trust.pem", "token": data + "admin.token"})
 	l.check(err)
-	l.write("ready", string(ready)) // for slipwayd image push
+	l.write("ready", string(ready))
 }
 
 // TestUpgradeAndRebootUnderLoad: a rack of the last release is upgraded, and all its machines are patched and rebooted.
