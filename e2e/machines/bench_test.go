@@ -41,7 +41,7 @@ func TestBenchReboots(t *testing.T) {
 }
 
 // inodes waits until the database has three copies, and returns the identity of one of its files on each node. That
-// changes when the copy is cloned again.
+// changes when the copy is cloned again. It includes the generation, because a new one may reuse an inode.
 func (l *lab) inodes(file string) map[string]string {
 	rack := l.dial()
 	l.await("three copies", func() (string, bool) {
@@ -54,6 +54,17 @@ func (l *lab) inodes(file string) map[string]string {
 	for _, p := range copies {
 		if p.Kind == api.KindService || p.Kind == api.KindStandby {
 			inodes[p.Node] = l.must("exec", string(p.ID), "-a", "ledger", "--", "sh", "-c", `stat -c %i "$PGDATA/$0"`, file)
+		}
+	}
+	volumes, err := rack.Volumes(l.t.Context(), "ledger")
+	l.check(err)
+	for _, v := range volumes {
+		if v.Resource == "" {
+			continue
+		}
+		inodes[v.Current.NodeName] += v.Current.Directory
+		for _, standby := range v.Standbys {
+			inodes[standby.NodeName] += standby.Directory
 		}
 	}
 	return inodes
