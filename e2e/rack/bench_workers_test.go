@@ -47,7 +47,7 @@ func TestBenchWorkers(t *testing.T) {
 
 	idle := timed("env", "set", "JOB=720", "--promote", "-a", "both")
 	began, outcome := time.Now(), "it succeeds"
-	if err := r.CLI(t.Context(), "env", "set", "JOB=0", "--promote", "-a", "both").Run(); err != nil {
+	if err := r.CLI(t.Context(), "env", "set", "JOB=1", "--promote", "-a", "both").Run(); err != nil {
 		outcome = fmt.Sprint("it FAILS with ", err)
 	}
 	rows.Add("deploy_with_busy_worker", time.Since(began).Seconds(), "s", "an idle worker", idle.Seconds(),
