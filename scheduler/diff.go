@@ -338,29 +338,31 @@ func (d *diff) worth(spec *api.ServiceSpec, p *api.Process) int {
 	return 0
 }
 
-// freeSlots returns as many slots without a running copy as a release needs to reach its count, in ascending order. The
-// slots of its displaced copies are among them, because that is how their successors are recognized. The others are the
-// lowest free ones.
-func (d *diff) freeSlots(running []*api.Process, w api.Want) (free []int) {
-	taken, missing := map[int]bool{}, w.Count-len(running)
-	for _, p := range running {
-		taken[p.Slot] = true
-	}
-	take := func(slot int) {
-		if !taken[slot] && len(free) < missing {
-			taken[slot], free = true, append(free, slot)
+// freeSlots iterates over as many slots without a running copy as a release needs to reach its count, in ascending
+// order. The slots of its displaced copies are among them, because that is how their successors are recognized. The
+// others are the lowest free ones.
+func (d *diff) freeSlots(running []*api.Process, w api.Want) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		taken, vacated, missing := map[int]bool{}, map[int]bool{}, w.Count-len(running)
+		for _, p := range running {
+			taken[p.Slot] = true
+		}
+		for _, p := range d.live {
+			if p.Release == w.Release && p.Displaced != api.NotDisplaced && p.Desired == api.DesiredRun && !taken[p.Slot] &&
+				len(vacated) < missing {
+				vacated[p.Slot] = true
+			}
+		}
+		for slot := 1; missing > 0; slot++ {
+			if taken[slot] || !vacated[slot] && missing == len(vacated) {
+				continue
+			}
+			delete(vacated, slot)
+			if missing--; !yield(slot) {
+				return
+			}
 		}
 	}
-	for _, p := range d.live {
-		if p.Release == w.Release && p.Displaced != api.NotDisplaced && p.Desired == api.DesiredRun {
-			take(p.Slot)
-		}
-	}
-	for slot := 1; len(free) < missing; slot++ {
-		take(slot)
-	}
-	slices.Sort(free)
-	return free
 }
 
 // causeOf returns the reason why a copy is created.

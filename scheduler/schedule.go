@@ -232,7 +232,7 @@ func (r *run) fillSlots(
 	var nodes *search
 	missing := w.Count - len(running)
 	mayEvict := !d.covered
-	for _, slot := range d.freeSlots(running, w) {
+	for slot := range d.freeSlots(running, w) {
 		if why := r.awaited(d, spec); why != "" {
 			waiting.restart(missing, why)
 			break

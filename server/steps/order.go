@@ -38,8 +38,8 @@ func WaitsFor(v *state.View, a *api.App, release api.ReleaseID, spec *api.Servic
 	return ""
 }
 
-// AwaitedOldCode returns what a deployment needs to end before a service can go on; nil for nothing. That is an old copy
-// which the service's migration could break, or the hook after the last promotion.
+// AwaitedOldCode returns what a deployment needs to end before a service can go on; nil for nothing. That is an old
+// copy which the service's migration could break, or the hook after the last promotion.
 func AwaitedOldCode(v *state.View, a *api.App, release api.ReleaseID, spec *api.ServiceSpec) *api.Blocker {
 	d := deploying(v, a, release)
 	if d == nil {
