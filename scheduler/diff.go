@@ -358,7 +358,8 @@ func (d *diff) freeSlots(running []*api.Process, w api.Want) iter.Seq[int] {
 				continue
 			}
 			delete(vacated, slot)
-			if missing--; !yield(slot) {
+			missing--
+			if !yield(slot) {
 				return
 			}
 		}
