@@ -56,7 +56,7 @@ func (l *lab) inodes(file string) map[string]string {
 			inodes[p.Node] = l.must("exec", string(p.ID), "-a", "ledger", "--", "sh", "-c", `stat -c %i "$PGDATA/$0"`, file)
 		}
 	}
-	volumes, err := rack.Volumes(l.t.Context(), "ledger")
+	volumes, err := rack.VolumeRecords(l.t.Context(), "ledger")
 	l.check(err)
 	for _, v := range volumes {
 		if v.Resource == "" {
