@@ -111,7 +111,7 @@ func TestTheHookAfterAPromotionWaitsForOldCode(t *testing.T) {
 		next, err := r.Promote(r.ctx, "shop", string(r.build("shop", busyWorker("five", ""), api.BuildOptions{})))
 		r.must(nil, err)
 		wait(time.Minute)
-		r.types("slipway why -a shop", "the after-promote hook of the live release runs first", "slipway ps stop --kill")
+		r.types("slipway why -a shop", "the after-promote hook of the live release runs first (to skip it", "slipway ps stop --kill")
 		if succeeded(r, r.end("shop", next.ID)); r.afterHooks("shop")[5] != "complete" {
 			t.Errorf("the next deployment has overtaken the hook: %v", r.afterHooks("shop"))
 		}

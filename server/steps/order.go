@@ -49,7 +49,8 @@ func AwaitedOldCode(v *state.View, a *api.App, release api.ReleaseID, spec *api.
 		if _, stays := v.Spec(release, hook.Service); stays && hook.Service != spec.Name || spec.Resource != "" {
 			return nil
 		}
-		text := fmt.Sprintf("the %s hook of the live release runs first", api.HookAfter)
+		text := fmt.Sprintf("the %s hook of the live release runs first (to skip it: slipway ps stop %s -a %s)",
+			api.HookAfter, hook.ID, hook.App)
 		if hook.Waiting != "" {
 			text += ", and waits: " + hook.Waiting
 		}
