@@ -157,9 +157,10 @@ func fromCompose(r *Reader, p *Page) {
 
 // heroku stands in for the CLI of Heroku. Its dump is the file of that name in the home directory.
 const heroku = `#!/bin/sh
-case $1 in
-config) printf "DATABASE_URL='postgres://old'\nGREETING='hello there'\nREDIS_URL='rediss://old'\n" ;;
-pg:backups:download) cp ~/latest.dump . ;;
+case "$1 $2" in
+"config -s") printf "DATABASE_URL='postgres://old'\nGREETING='hello there'\nREDIS_URL='rediss://old'\n" ;;
+"config --json") echo '{"DATABASE_URL": "postgres://old", "GREETING": "hello there", "REDIS_URL": "rediss://old"}' ;;
+pg:backups:download*) cp ~/latest.dump . ;;
 esac
 `
 
@@ -174,6 +175,7 @@ ENTRYPOINT []
 `
 
 func fromHeroku(r *Reader, p *Page) {
+	need.Program(r.t, "jq")
 	r.Write("~/bin/heroku", heroku)
 	r.Write("old/slipway.yml", "resources: {database: {type: postgres}}\nservices: {web: {build: ., port: 80}}\n")
 	r.Write("old/Dockerfile", dockerfile)

@@ -157,8 +157,8 @@ func (r *reader) refer(value string) {
 	}
 }
 
-// escapes are the characters that a backslash can escape in double quotes.
-var escapes = map[byte]byte{'n': '\n', 'r': '\r', 't': '\t', '\\': '\\', '"': '"', '$': '$'}
+// escapes are the characters that a backslash can escape in double quotes. Heroku writes the last two.
+var escapes = map[byte]byte{'n': '\n', 'r': '\r', 't': '\t', '\\': '\\', '"': '"', '$': '$', '!': '!', '`': '`'}
 
 // quoted reads a value in quotes. text begins with the opening quote.
 func (r *reader) quoted(text string) (string, error) {
@@ -220,7 +220,7 @@ func quote(value string) string {
 	case value == strings.TrimSpace(value) && !strings.ContainsAny(value, "\r\n") && !comment.MatchString(value) &&
 		!strings.HasPrefix(value, `"`) && !strings.HasPrefix(value, "'"):
 		return value
-	case !strings.ContainsAny(value, "\r'"):
+	case !strings.ContainsAny(value, "\r'") && !strings.Contains(value, `\\`): // see ParseInput
 		return "'" + value + "'"
 	}
 	return `"` + escaper.Replace(value) + `"`

@@ -120,7 +120,7 @@ func (l *call) variablesForm(f *form, app *api.AppInfo, r *api.ReleaseInfo, chan
 
 // pasted reads the variables in a field.
 func (l *call) pasted(name string) (env map[string]string, notes []string, err error) {
-	if env, notes, err = dotenv.Parse(l.text(name)); err != nil {
+	if env, notes, err = dotenv.ParseInput(l.text(name)); err != nil {
 		return nil, nil, api.Errorf(api.CodeInvalid, "the variables are not valid: %w", err)
 	}
 	return env, notes, nil

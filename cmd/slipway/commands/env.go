@@ -77,7 +77,8 @@ func (s CLI) envSetCommand(release *string) *cobra.Command {
 			"it right away, or run `slipway promote` later.\n\n" +
 			"Without arguments, the variables are read from standard input in .env format:\n" +
 			"one NAME=VALUE per line, with comments allowed and multi-line values in quotes.\n" +
-			"$NAME is not expanded.\n\n" +
+			"$NAME is not expanded. The input can also be a JSON object of names and values,\n" +
+			"such as the output of `heroku config --json`.\n\n" +
 			"--promote deploys the change with the build that is currently running. If there\n" +
 			"is a newer build that has not been promoted, it gets the change too, but is not\n" +
 			"deployed. If the Dockerfile reads a changed variable with ARG, --promote first\n" +
@@ -165,7 +166,7 @@ func (s CLI) variables(ctx context.Context, args []string, mayBeNone bool) (map[
 	if err != nil {
 		return nil, err
 	}
-	env, notes, err := dotenv.Parse(text)
+	env, notes, err := dotenv.ParseInput(text)
 	if err != nil {
 		return nil, shell.Usage("standard input: %w", err)
 	}
