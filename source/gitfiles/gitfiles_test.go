@@ -55,19 +55,35 @@ func (s shell) write(name, text string) {
 	}
 }
 
+// generateRules returns an ignore file as an editor might save it.
 func generateRules(r *rand.Rand) string {
 	pick := func(from ...string) string { return from[r.IntN(len(from))] }
 	var b strings.Builder
+	b.WriteString(pick("", "", "", "\ufeff"))
 	for range r.IntN(5) {
-		var parts []string
-		for range 1 + r.IntN(3)*r.IntN(2) {
-			parts = append(parts, pick("a", "b", "*", "**", "?", "[!a]", "[a-b]", "[[:alpha:]]", ".env", ".env*", ".env.*",
-				".env.[!e]*", "*.key", `\#x`, "#x", `x\ `, "x", "[", `\!x`))
+		line := pick("", "", "", "!", "/", "!/", " ", "**/")
+		for i := range 1 + r.IntN(3)*r.IntN(2) {
+			if i > 0 {
+				line += pick("/", "/", "/", "/", "/", "/", `\/`, "//")
+			}
+			line += pick("a", "b", "*", "**", "***", "?", "??", "[!a]", "[a-b]", ".env", ".env*", ".env.*", ".e**v",
+				".env.[!e]*", "*.key", "*.*.*", `\#x`, "#x", `x\ `, "x", "[", `\!x`, `x\`, `x\\`, `\*`, `\[`, `\c`, "é",
+				"C", "[a/]", generateClass(r), generateClass(r), generateClass(r), generateClass(r)+"*", "*"+generateClass(r))
 		}
-		b.WriteString(pick("", "", "", "!", "/", "!/", " ") + strings.Join(parts, "/") + pick("", "", "", "/", " "))
-		b.WriteString(pick("\n", "\r\n"))
+		b.WriteString(line + pick("", "", "", "", "/", " ", "  ", "/ ", "\t", "\r") + pick("\n", "\r\n"))
 	}
-	return b.String()
+	return strings.TrimSuffix(b.String(), pick("", "\n"))
+}
+
+// generateClass returns a character class, which may be malformed.
+func generateClass(r *rand.Rand) string {
+	members := strings.Fields(`a c x C 7 - - - ] [ ! ^ : \\ \] \- a-c c-a é [: :] [::] [:no:] [:alnum:] [:alpha:] [:blank:]
+		[:cntrl:] [:digit:] [:graph:] [:lower:] [:print:] [:punct:] [:space:] [:upper:] [:xdigit:]`)
+	class := []string{"[", "[", "[!", "[^"}[r.IntN(4)]
+	for range 1 + r.IntN(3) {
+		class += members[r.IntN(len(members))]
+	}
+	return class + "]"
 }
 
 // TestRulesAgreeWithGit generates many small trees in one repository, and compares the answers for all their files.
@@ -76,13 +92,14 @@ func TestRulesAgreeWithGit(t *testing.T) {
 	s.run("git init -q")
 	s.write(".git/info/exclude", "b/*.key\n**/a/b/.env\n")
 	var names []string
-	for i := range 400 {
+	for i := range need.Size(400, 8000) {
 		top := fmt.Sprint("case", i)
 		for _, dir := range []string{"", "a", "a/b"} {
 			s.write(path.Join(top, dir, IgnoreFile), generateRules(r))
 		}
 		for _, dir := range []string{"", "a", "b", "a/b", "b/a", "a/b/a"} {
-			for _, base := range []string{"c", ".env", ".env.production", ".env.example", "tls.key", "#x", "!x", "x "} {
+			for _, base := range []string{"c", ".env", ".env.production", ".env.example", "tls.key", "#x", "!x", "x ",
+				"x", `x\`, "x\r", "C", "7", "-", "]", "[", "^", "*", " ", "\t", "é"} {
 				names = append(names, path.Join(top, dir, base))
 			}
 		}

@@ -1,7 +1,6 @@
 package gitfiles
 
 import (
-	"bytes"
 	"os"
 	"path"
 	"path/filepath"
@@ -74,7 +73,7 @@ func statusByRules(parts []string, rulesOf func(dir string) []rule) Status {
 
 // rule is one line of an ignore file.
 type rule struct {
-	parts             []string // patterns for path.Match, or anyDepth
+	parts             []string // patterns for matchName, or anyDepth
 	negated, onlyDirs bool
 }
 
@@ -82,9 +81,10 @@ const anyDepth = "**"
 
 func parseRules(text string) (rules []rule) {
 	for line := range strings.Lines(text) {
-		line = strings.TrimRight(line, "\r\n")
+		line = strings.TrimSuffix(strings.TrimSuffix(line, "\n"), "\r")
 		trimmed := strings.TrimRight(line, " ")
-		if strings.HasSuffix(trimmed, `\`) && trimmed != line { // an escaped space stays
+		backslashes := len(trimmed) - len(strings.TrimRight(trimmed, `\`))
+		if backslashes%2 == 1 && trimmed != line { // an escaped space stays
 			trimmed += " "
 		}
 		if trimmed != "" && trimmed[0] != '#' {
@@ -94,40 +94,44 @@ func parseRules(text string) (rules []rule) {
 	return rules
 }
 
-// goSyntax spells out the named character classes, which path.Match lacks.
-var goSyntax = strings.NewReplacer(`\[`, `\[`, "[:alpha:]", "a-zA-Z", "[:digit:]", "0-9",
-	"[:alnum:]", "a-zA-Z0-9", "[:lower:]", "a-z", "[:upper:]", "A-Z")
-
 func parseRule(line string) (r rule) {
 	line, r.negated = strings.CutPrefix(line, "!")
 	line, r.onlyDirs = strings.CutSuffix(line, "/")
 	if !strings.Contains(line, "/") {
 		line = anyDepth + "/" + line
 	}
-	r.parts = splitPattern(goSyntax.Replace(strings.TrimPrefix(line, "/")))
+	r.parts = splitPattern(strings.TrimPrefix(line, "/"))
 	if last := len(r.parts) - 1; r.parts[last] == anyDepth { // "dir/**" matches what is in dir, but not dir itself
 		r.parts = slices.Insert(r.parts, last, "*")
 	}
 	return r
 }
 
-// splitPattern splits a pattern at the slashes that are not in a character class. It negates a class as path.Match
-// expects.
+// splitPattern splits a pattern at the slashes that are not in a character class.
 func splitPattern(text string) (parts []string) {
-	pattern, start, inClass := []byte(text), 0, false
-	for i := 0; i < len(pattern); i++ {
-		switch c := pattern[i]; {
-		case c == '\\':
-			i++
-		case !inClass && bytes.HasPrefix(pattern[i:], []byte("[!")):
-			pattern[i+1], inClass = '^', true
-		case c == '[' || c == ']':
-			inClass = c == '['
-		case c == '/' && !inClass:
-			parts, start = append(parts, string(pattern[start:i])), i+1
+	add := func(part string) {
+		if len(part) > 1 && strings.Trim(part, "*") == "" {
+			part = anyDepth
 		}
+		parts = append(parts, part)
 	}
-	return append(parts, string(pattern[start:]))
+	start := 0
+	for at := 0; at < len(text); {
+		width, _ := matchByte(text[at:], 0)
+		if width == 0 { // it is malformed, so the last part matches nothing
+			break
+		}
+		if element := text[at : at+width]; element == "/" || element == `\/` {
+			add(text[start:at])
+			start = at + width
+			if element != "/" && parts[len(parts)-1] == anyDepth { // this slash is not optional
+				add("*")
+			}
+		}
+		at += width
+	}
+	add(text[start:])
+	return parts
 }
 
 // matchParts reports whether a path matches a pattern. It backtracks only to the last anyDepth, so no pattern is slow.
@@ -146,9 +150,4 @@ func matchParts(pattern, names []string) bool {
 		}
 	}
 	return !slices.ContainsFunc(pattern[p:], func(part string) bool { return part != anyDepth })
-}
-
-func matchName(pattern, name string) bool {
-	ok, _ := path.Match(pattern, name) // as in git, a malformed pattern matches nothing
-	return ok
 }
