@@ -3,6 +3,7 @@ package source
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -43,7 +44,8 @@ func Derive(ctx context.Context, s Terminal, r Request) (m ManifestFile, err err
 		if err = r.checkExposures(p.Exposures); err == nil {
 			err = m.derive(r, p)
 		}
-	case held.Settled: // for example, a second program has appeared beside the one that runs
+	case held.Settled && !errors.Is(err, detect.ErrPlatformFile):
+		// For example, a second program has appeared beside the one that runs.
 		m.Warnings = []string{"this build reuses the last manifest and Dockerfile, because " + err.Error()}
 		held, err = edit.Change(held, r.Changes...)
 	}
@@ -70,7 +72,11 @@ func (r Request) lookOptions(ctx context.Context, s Terminal, held api.Held) det
 	if held.Settled {
 		o.LiveResources = edit.ResourceTypes(held.Derived, held.Manifest)
 		o.LiveManifest = cmp.Or(held.Derived, held.Manifest)
+		for _, d := range held.Decisions {
+			o.LiveDecisions = append(o.LiveDecisions, detect.Decision(d))
+		}
 	}
+	o.PortGiven = !held.Settled && slices.ContainsFunc(slices.Concat(held.Changes, held.Edits, r.Changes), givesWebAPort)
 	isService := edit.Has(cmp.Or(held.Derived, held.Manifest), "services", detect.MongoName)
 	if held.Settled && (isService || edit.Has(held.Manifest, "resources", detect.MongoName)) {
 		o.MongoService = &isService
@@ -165,7 +171,7 @@ func (m *ManifestFile) derive(r Request, p *detect.Proposal) error {
 			"volume whatever the source says, run slipway resources add or slipway volumes add before this build goes "+
 			"live, or after slipway rollback")
 	}
-	if !knowsPort(p.Services[0], before, held) {
+	if !p.WithoutWeb && !knowsPort(p.Services[0], before, held) {
 		return api.Errorf(api.CodeInvalid, "no file in %s tells on which port the app listens; add EXPOSE to its "+
 			"Dockerfile, or give the port, 0 for none: slipway deploy --port PORT", r.Dir).Because(api.ReasonNoPort)
 	}
@@ -203,10 +209,14 @@ func guessesOf(p *detect.Proposal) (guesses []api.Guess) {
 	for _, d := range p.Decisions {
 		guesses = append(guesses, api.Guess(d))
 	}
-	return guesses
+	return append(guesses, api.Guess(detect.CurrentReading))
 }
 
 func setsPort(c api.ManifestChange) bool { return c.Kind == api.SetPort }
+
+func givesWebAPort(c api.ManifestChange) bool {
+	return setsPort(c) && c.Port != 0 && cmp.Or(c.Service, "web") == "web"
+}
 
 // knowsPort reports whether the source or the user has said which port the main service has, if any.
 func knowsPort(main detect.Service, before, after api.Held) bool {

@@ -23,6 +23,7 @@ type declared struct {
 	// base is the image that it begins with, and name that of the stage.
 	base, name, workdir, user string
 	entrypoint, command       []string
+	healthCheck               bool
 	// source is the directory into which it copies the whole source; "" if that is unknown.
 	source string
 	// copies are the paths of the source that it copies, also in stages that it copies from, and stages are all names.
@@ -147,6 +148,8 @@ func (d *declared) apply(command instructions.Command, expand func(string) strin
 		d.entrypoint = wordsOf(c.ShellDependantCmdLine)
 	case *instructions.CmdCommand:
 		d.command = wordsOf(c.ShellDependantCmdLine)
+	case *instructions.HealthCheckCommand:
+		d.healthCheck = !slices.Equal(c.Health.Test, []string{"NONE"})
 	case *instructions.VolumeCommand:
 		for _, v := range c.Volumes {
 			d.volumes = append(d.volumes, expand(v))

@@ -37,8 +37,12 @@ func fly(e *elsewhere, s *setting) {
 	for _, p := range s.all("processes") {
 		if p.key != "" && p.scalar != "" {
 			named(p.key).Command = p.text()
+			if entry != "" && !e.earlier {
+				named(p.key).Command, named(p.key).Direct = entry+" "+p.text(), true
+			}
 		}
 	}
+	e.withoutWeb = len(servers) == 0 && len(e.services) > 1 && e.command("web") == ""
 	for _, m := range s.list("mounts") {
 		flyMount(e, m, web, named)
 	}
@@ -70,7 +74,8 @@ func flyServer(e *elsewhere, s *setting) (process string) {
 			c.skip("interval", "timeout", "grace_period", "method", "protocol", "tls_skip_verify", "restart_limit")
 		}
 	}
-	return cmp.Or(append(s.texts("processes"), "app")...)
+	processes := s.list("processes") // only the first one gets requests, and the others are named
+	return cmp.Or(cmp.Or(processes...).text(), "app")
 }
 
 func flyMount(e *elsewhere, m *setting, web string, named func(process string) *Service) {
@@ -79,11 +84,17 @@ func flyMount(e *elsewhere, m *setting, web string, named func(process string) *
 	}
 	v := cmp.Or(Name(m.text("source")), "data") + ":" + path.Clean(m.text("destination"))
 	m.skip("initial_size")
-	if process := cmp.Or(append(m.texts("processes"), web)...); process != web {
-		named(process).Volumes = append(named(process).Volumes, v)
-		return
+	processes := m.texts("processes")
+	if len(processes) == 0 || e.earlier {
+		processes = []string{cmp.Or(append(processes, web)...)}
 	}
-	e.volumes = append(e.volumes, v)
+	for _, process := range processes {
+		if process == web {
+			e.volumes = append(e.volumes, v)
+		} else {
+			named(process).Volumes = append(named(process).Volumes, v)
+		}
+	}
 }
 
 // seconds takes a number of seconds, or a time such as 2m; 0 if it is neither.

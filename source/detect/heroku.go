@@ -78,6 +78,7 @@ func herokuDocker(e *elsewhere, s *setting) {
 	for _, p := range s.all("run") {
 		e.service(p.key).Command = strings.Join(p.texts("command"), " ") + p.text()
 	}
+	e.withoutWeb = web == nil && len(e.services) > 0 && s.at("run", "web") == nil
 	e.release = strings.Join(s.texts("release", "command"), " ")
 	for _, v := range s.all("setup", "config") {
 		e.setEnv(v.key, v.text())

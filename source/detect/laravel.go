@@ -42,7 +42,7 @@ func (p *php) laravel(found []driver) {
 		p.code(name)) {
 		p.check("the schedule in %s empties the database, so no timer runs it", name)
 	} else if name != "" {
-		p.Timers = append(p.Timers, Timer{"schedule", "* * * * *", "php artisan schedule:run"})
+		p.Timers = append(p.Timers, Timer{Name: "schedule", Schedule: "* * * * *", Command: "php artisan schedule:run"})
 		p.decide("timer schedule", name)
 	}
 }

@@ -84,6 +84,7 @@ func (p *Proposal) Manifest() string {
 	for _, t := range p.Timers {
 		fmt.Fprintf(&b, "  %s:\n    schedule: %s\n    service: %s\n    command: %s\n", t.Name, quoted(t.Schedule),
 			p.Services[0].Name, quoted(literal(t.Command)))
+		b.put("    concurrency", t.Concurrency)
 	}
 	script := ""
 	b.section("resources", len(p.Resources))
@@ -122,11 +123,10 @@ func (p *Proposal) service(b *lines, s *Service) {
 		b.put("    port", strconv.Itoa(s.Port))
 	}
 	b.put("    internal", when(s.Internal, "true"))
-	b.put("    health", quoted(s.Health))
-	if s.Listens && s.Health == "" {
-		b.put("    health", "{tcp: true}")
-	}
-	b.put("    hooks:\n      before-promote", quoted(literal(s.Release)))
+	s.health(b)
+	b.section("    hooks", len(s.Release+s.AfterRelease))
+	b.put("      before-promote", quoted(literal(s.Release)))
+	b.put("      after-promote", quoted(literal(s.AfterRelease)))
 	b.put("    dependsOn", s.After)
 	b.list("    environment", s.Environment)
 	var names []string

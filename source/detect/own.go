@@ -13,8 +13,10 @@ type ownImage struct {
 	*declared
 
 	file string
-	// start has its ENTRYPOINT and CMD, and the scripts of the source that these name.
-	start string
+	// web is the command that another platform runs instead of its CMD; "" if there is none.
+	web string
+	// line is what web runs, with the ENTRYPOINT. start also has the scripts of the source that it names.
+	line, start string
 	// runsAll says that it starts the workers too.
 	runsAll bool
 	// required is a directory that it must have, because the app does not start without it.
@@ -51,7 +53,7 @@ func (l *detector) findDockerfile() {
 		if name := path.Clean("./" + e.build.Dockerfile); e.build.Dockerfile != "" && !l.has(name) {
 			l.check("%s names the Dockerfile %s, which does not exist", e.file, name)
 		} else if e.build.Dockerfile != "" {
-			b.Dockerfile = name
+			b.Dockerfile, l.keepOwn = name, l.keepOwn || !e.earlier // the user has chosen it
 		}
 		b.Target, b.Args = cmp.Or(e.build.Target, b.Target), append(b.Args, e.build.Args...)
 	}
@@ -92,9 +94,11 @@ func (l *detector) findDockerfile() {
 		doc := l.loosely(name)
 		l.readUsage(cmp.Or(publishedApp(doc), composeApp(doc)), name)
 	}
-	if matches(`Procfile|foreman|honcho|overmind|hivemind`, l.own.start) {
+	if l.own.healthCheck {
+		l.decide("the rack's own health check; to use HEALTHCHECK instead, set health.image", file)
+	}
+	if l.own.runsAll {
 		l.platforms = slices.DeleteFunc(l.platforms, func(e *elsewhere) bool { return e.file == "Procfile" })
-		l.own.runsAll = true
 		l.decide("one service", file+" runs the Procfile itself")
 	}
 }
@@ -136,8 +140,23 @@ func (l *detector) readDockerfile(file string, b Build) {
 	}
 	b.Dockerfile = when(!strings.EqualFold(file, "Dockerfile"), file)
 	l.Build, l.own = b, &ownImage{declared: d, file: file}
-	line := strings.Join(slices.Concat(d.entrypoint, d.command), " ")
-	l.own.start = line + l.scriptsIn(line)
+	l.startWith(strings.Join(slices.Concat(d.entrypoint, d.command), " "))
+	l.own.runsAll = matches(`Procfile|foreman|honcho|overmind|hivemind`, l.own.start)
+	for _, e := range l.platforms {
+		if command := l.ownWebCommand(e); command != "" && (e.file != "Procfile" || !l.own.runsAll) {
+			l.own.web = when(!e.earlier, command)
+		}
+	}
+	if web := l.own.web; web != "" {
+		passes := l.wraps() || l.isArguments(web) || l.afterEntrypoint(web) != web
+		l.startWith(strings.TrimSpace(when(passes, strings.Join(d.entrypoint, " ")) + " " + web))
+	}
+}
+
+// startWith records what web runs in the app's own image.
+func (l *detector) startWith(line string) {
+	d := l.own
+	l.own.line, l.own.start = line, line+l.scriptsIn(line)
 	if name := find(`(?:npm|yarn|pnpm|bun)(?: run)? ([\w:-]+)`, line); name != "" {
 		p := l.loosely("package.json")
 		l.own.start += "\n" + p.peek("scripts", "pre"+name) + "\n" + p.peek("scripts", name)
@@ -187,7 +206,7 @@ func (l *detector) scriptsIn(command string) (text string) {
 // ownPort finds the port of an app with its own Dockerfile. A command that names one knows best.
 func (l *detector) ownPort(s stack) {
 	d := l.own
-	command := cmp.Or(strings.Join(slices.Concat(d.entrypoint, d.command), " "), l.compose.command)
+	command := cmp.Or(d.line, l.compose.command)
 	for _, e := range l.platforms {
 		if e.docker && e.port != 0 {
 			l.listen(e.port, e.file)
@@ -219,6 +238,11 @@ func (l *detector) ownPort(s stack) {
 		l.listen(8080, d.file+" reads the variable PORT")
 	default:
 		port, from := s.port()
+		for _, e := range l.platforms {
+			if port == 0 && !e.earlier {
+				port, from = e.port, e.file
+			}
+		}
 		if port != 0 {
 			l.listen(port, from)
 			return
@@ -253,34 +277,6 @@ func (l *detector) fitDockerfile() {
 		web.Command = l.compose.command
 		l.decide("web: "+web.Command, l.compose.file)
 	}
-}
-
-// avoidEntrypoint lets commands run by themselves, if the ENTRYPOINT of the image would ignore them or take them for
-// its arguments.
-func (l *detector) avoidEntrypoint() {
-	entry := strings.Join(l.own.entrypoint, " ")
-	if entry == "" || matches(`(?:tini|dumb-init)(?: -\S+)*$|^bundle exec$`, entry) ||
-		matches(`(?m)^\s*(?:exec +(?:(?:gosu|su-exec) \S+ +|bundle exec +)?)?"?\$\{?@|exec\(\*ARGV`, l.scriptsIn(entry)) {
-		return
-	}
-	web := &l.Services[0]
-	if web.Command == "" && (web.Release != "" || len(l.Timers) > 0) {
-		web.Command = commandLine(slices.Concat(l.own.entrypoint, l.own.command))
-		web.Direct = true
-	}
-	for i := range l.Services {
-		if s := &l.Services[i]; s.Command != "" && !l.isArguments(s.Command) {
-			s.Direct = true
-			l.decide(s.Name+" without the ENTRYPOINT", l.own.file+" would not run its command")
-		}
-	}
-}
-
-// isArguments reports whether a command was written for the ENTRYPOINT: Fly.io passes its commands to that.
-func (l *detector) isArguments(command string) bool {
-	return slices.ContainsFunc(l.platforms, func(e *elsewhere) bool {
-		return e.file == "fly.toml" && slices.ContainsFunc(e.services, func(s *Service) bool { return s.Command == command })
-	}) || command == l.compose.command
 }
 
 var (

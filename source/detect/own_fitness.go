@@ -67,7 +67,7 @@ func (l *detector) unfit() string {
 		return "does not install the packages of Composer"
 	case strings.Contains(start, "litefs"):
 		return "runs LiteFS, which needs Fly.io"
-	case matches(forDevelopment, start) && !matches(`gunicorn|uwsgi|daphne|prod`, start):
+	case d.web == "" && matches(forDevelopment, start) && !matches(`gunicorn|uwsgi|daphne|prod`, start):
 		return "starts a server for development (" + find(forDevelopment, start) + ")"
 	}
 	return ""

@@ -2,11 +2,13 @@ package detect
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
 
-	"slipway/manifest/cron"
+	"slipway/api"
 )
 
 // elsewhere is what the settings for another platform say about an app.
@@ -15,6 +17,23 @@ type elsewhere struct {
 	amended bool
 
 	file string
+	// earlier means that a live app keeps the reading of this file that it went live with; see platforms_live.go.
+	earlier bool
+	// withoutWeb means that the file lists the processes, and web is not among them. With scheduled, the command of web
+	// runs only as the timer.
+	withoutWeb, scheduled bool
+	// types are the lines of a Procfile.
+	types []processType
+	// afterRelease runs once a release is live, and predeploy has the steps of release that come from Dokku's predeploy.
+	afterRelease string
+	predeploy    []string
+	// buildCommand builds the app. buildSteps are those that our image should run, and unbuilt those that it cannot.
+	buildCommand        string
+	buildSteps, unbuilt []string
+	// groups are the names of the groups of variables that the file defines.
+	groups []string
+	// mistakes are values that the file must not have.
+	mistakes []string
 	// docker says that the commands are for the app's own Dockerfile, and not for an image that the platform makes.
 	docker bool
 	build  Build
@@ -30,9 +49,28 @@ type elsewhere struct {
 	rest            []string // what has no counterpart here, besides the settings that were not taken
 }
 
+func (l *detector) newElsewhere(file string) *elsewhere {
+	return &elsewhere{file: file, earlier: slices.Contains(l.earlier, file), env: map[string]variable{}}
+}
+
+// ErrPlatformFile is in the error for a file of another platform that is malformed or ambiguous.
+var ErrPlatformFile = errors.New("correct that file, or remove it")
+
+// refuse records a mistake in the file of another platform. An app that is already live with it keeps deploying.
+func (l *detector) refuse(file, format string, args ...any) {
+	problem := fmt.Sprintf(format, args...)
+	if slices.Contains(l.earlier, file) {
+		l.check("%s; %v", problem, ErrPlatformFile)
+	} else if l.refusal == nil {
+		l.refusal = api.Errorf(api.CodeInvalid, "%s; %w", problem, ErrPlatformFile)
+	}
+}
+
+func serviceName(process string) string { return cmp.Or(Name(process), "worker") }
+
 // service returns the service of a name, and adds it if there is none.
 func (e *elsewhere) service(name string) *Service {
-	name = cmp.Or(Name(name), "worker")
+	name = serviceName(name)
 	for _, s := range e.services {
 		if s.Name == name {
 			return s
@@ -64,25 +102,35 @@ func (e *elsewhere) setEnv(name, value string) {
 	e.env[name] = variable{value: value}
 }
 
+// platformFiles are read after the Procfile, in this order.
+var platformFiles = []struct {
+	file string
+	read func(*elsewhere, *setting)
+}{
+	{"app.json", appJSON}, {"heroku.yml", herokuDocker}, {"fly.toml", fly}, {"render.yaml", render},
+	{"scalingo.json", heroku}, {"railway.json", railway}, {"railway.toml", railway},
+}
+
 // readPlatforms reads the settings for other platforms, and names each key that has no effect here.
 func (l *detector) readPlatforms() {
 	l.procfile()
-	for _, p := range []struct {
-		file string
-		read func(*elsewhere, *setting)
-	}{
-		{"app.json", heroku}, {"heroku.yml", herokuDocker}, {"fly.toml", fly}, {"render.yaml", render},
-		{"scalingo.json", heroku}, {"railway.json", railway}, {"railway.toml", railway},
-	} {
+	for _, p := range platformFiles {
 		s, err := l.parse(p.file)
 		if err != nil {
-			l.check("%v; nothing is taken from this file", err)
+			l.refuse(p.file, "%v", err)
 		}
 		if s == nil || s.at("expo") != nil || s.at("displayName") != nil { // apps for phones have an app.json too
 			continue
 		}
-		e := &elsewhere{file: p.file, env: map[string]variable{}}
+		e := l.newElsewhere(p.file)
 		p.read(e, s)
+		for _, mistake := range e.mistakes {
+			l.refuse(p.file, "%s: %s", p.file, mistake)
+		}
+		if p.file == "app.json" {
+			l.joinProcfile(e)
+		}
+		l.nameDisagreements(e)
 		l.platforms = append(l.platforms, e)
 		l.nameRest(p.file, s, e.rest)
 		if len(e.nearby) > 0 {
@@ -110,33 +158,31 @@ func (l *detector) nameRest(file string, s *setting, more []string) {
 	}
 }
 
-// buildpackWrappers matches programs that only Heroku's buildpacks bring, and that a command runs without.
-const buildpackWrappers = `^\s*(jemalloc\.sh|bin/start-(?:pgbouncer|stunnel)[\w-]*|bin/qgtunnel) `
-
-// procfile reads the process types of a Procfile.
-func (l *detector) procfile() {
-	e := &elsewhere{file: "Procfile"}
-	for line := range strings.Lines(l.code("Procfile")) {
-		name, command, _ := strings.Cut(strings.TrimSpace(line), ":")
-		if wrapper := find(buildpackWrappers, command); !l.has(wrapper) {
-			command = strings.Replace(command, wrapper+" ", "", min(len(wrapper), 1))
-		}
-		switch name, command = strings.TrimSpace(name), strings.TrimSpace(command); {
-		case name == "":
-		case !matches(`^[\w-]+$`, name) || command == "":
-			l.check("this line of Procfile is not NAME: COMMAND, and is left out: %s", strings.TrimSpace(line))
-		case name == "release", name == "postdeploy" && e.release == "" && matches(migrations, command):
-			e.release = command
-		case name == "console" || name == "rake" || name == "postdeploy":
-			l.check("%s of Procfile is no service; to run it, type: slipway run web %s", name, command)
-		case name != "web" && matches(`dev-server|vite dev|[ :-]watch\b`, command):
-			l.decide("no service "+name, "its command in Procfile is for development")
-		default:
-			e.service(name).Command = command
-		}
+// statements returns what a file says about the things that an app has only one of.
+func (e *elsewhere) statements() map[string]string {
+	all := map[string]string{"the release command": e.release, "the health check": e.health,
+		"the Dockerfile": when(e.build.Dockerfile != "", path.Clean(e.build.Dockerfile))}
+	for _, s := range e.services {
+		all["the command of "+s.Name], all["the replica count of "+s.Name] = s.Command, s.Count
 	}
-	if l.has("Procfile") {
-		l.platforms = append(l.platforms, e)
+	for name, v := range e.env {
+		all[name] = v.value
+	}
+	return all
+}
+
+// nameDisagreements names what a file says differently than those that were read before it.
+func (l *detector) nameDisagreements(e *elsewhere) {
+	these := e.statements()
+	for _, other := range l.platforms {
+		those := other.statements()
+		differ := slices.DeleteFunc(sorted(these), func(key string) bool {
+			return these[key] == "" || those[key] == "" || these[key] == those[key]
+		})
+		if len(differ) > 0 {
+			l.check("%s and %s disagree about %s, and slipway.yml has only one value: remove the other from its file",
+				other.file, e.file, strings.Join(differ, ", "))
+		}
 	}
 }
 
@@ -152,8 +198,12 @@ func (l *detector) processes() (commands []string) {
 	return commands
 }
 
-// webCommand returns the command that other platforms have for web, and the file.
+// webCommand returns the command that other platforms have for web, and the file. For an app that has only workers,
+// it may be that of the first one.
 func (l *detector) webCommand() (command, from string) {
+	if l.onlyCommand != "" {
+		return l.onlyCommand, l.listedWithoutWeb().file
+	}
 	for _, e := range l.platforms {
 		if c := e.command("web"); c != "" {
 			command, from = c, e.file
@@ -181,7 +231,7 @@ func (l *detector) takeNeeds() {
 			case strings.HasPrefix(v.value, "${DATABASE_URL") && matches(databasePart, name): // in the form of the driver
 				l.about(name, e.file)
 			case l.database() != nil && matches(`^(?:DB|DATABASE|POSTGRES|MYSQL)_(?:NAME|DB|DATABASE|USER|HOST)$`, name) &&
-				!strings.Contains(v.value, "${"): // it describes the database at that platform
+				!strings.Contains(v.value, "${") && !e.hasOutsideDatabase(): // it describes the database at that platform
 				l.about(name, e.file)
 			default:
 				l.declare(name, v)
@@ -196,39 +246,61 @@ func (l *detector) takeNeeds() {
 		for _, v := range e.env {
 			l.sqliteKept = l.sqliteKept || l.keeps(find(`(?:^|:)/*(/[\w./-]+\.(?:db|sqlite3?))\b`, v.value))
 		}
-		if e.health != "" && e.health != "/" {
+		if e.health != "" && (e.health != "/" || !e.earlier) {
 			l.healthAt(e.health, e.file)
 		}
 	}
+}
+
+// hasOutsideDatabase reports whether the variables of a file name a database server that is not part of its platform.
+func (e *elsewhere) hasOutsideDatabase() bool {
+	return !e.earlier && slices.ContainsFunc(sorted(e.env), func(name string) bool {
+		host := e.env[name].value
+		return matches(`^(?:DB|DATABASE|POSTGRES|MYSQL)_HOST$`, name) && matches(`^[\w.-]+\.[a-z]+$`, host) &&
+			!matches(`\.(?:internal|flycast|local|localhost)$|\bexample\.`, host)
+	})
 }
 
 // takeProcesses makes the services: those of the framework, and those of other platforms.
 func (l *detector) takeProcesses() {
 	l.Services = append([]Service{l.web}, l.workers...)
 	for _, e := range l.platforms {
-		if e.release != "" && !l.closed {
-			l.Services[0].Release = e.release
-			l.HookDeclared = !e.amended
-			l.decide(e.release+" before each deployment", e.file)
-		} else if e.release != "" && l.web.Release != "" && matches(migrations+`|efbundle`, e.release) {
-			l.decide("the migrations of the image, not "+e.release, e.file)
-		} else if e.release != "" {
-			l.check("the image cannot run this command of %s, so it is left out: %s", e.file, e.release)
-		}
+		l.takeHooks(e)
 		for _, s := range e.services {
 			l.process(s, e)
 		}
+	}
+	for _, e := range l.platforms {
 		for _, t := range e.timers {
-			if _, err := cron.Parse(t.Schedule, ""); err != nil || t.Command == "" || l.closed {
-				l.check("the timer %s of %s is left out: add it to slipway.yml, with a schedule and a command", t.Name, e.file)
-				continue
-			}
-			l.Timers = append(l.Timers, t)
-			l.decide("timer "+t.Name, e.file)
+			l.takeTimer(t, e)
 		}
 	}
 	for i := range l.Services[1:] {
 		l.Services[i+1].Restart = l.restartWorkers
+	}
+	l.leaveOutWeb()
+}
+
+// takeHooks takes the commands that another platform runs before and after each deployment.
+func (l *detector) takeHooks(e *elsewhere) {
+	web, left := &l.Services[0], when(l.closed, e.afterRelease)
+	switch {
+	case e.release == "":
+	case !l.closed:
+		l.DropHook()
+		web.Release, l.HookDeclared = e.release, !e.amended
+		l.decide(e.release+" before each deployment", e.file)
+	case l.web.Release != "" && matches(migrations+`|efbundle`, e.release):
+		l.decide("the migrations of the image, not "+e.release, e.file)
+	default:
+		left = inOrder(e.release, left)
+	}
+	if left != "" {
+		l.check("the image cannot run this command of %s, so it is left out: %s", e.file, left)
+	}
+	if e.afterRelease != "" && !l.closed {
+		web.AfterRelease, l.HookDeclared = e.afterRelease, l.HookDeclared || web.Release == ""
+		l.decide(e.afterRelease+" after each deployment", e.file)
 	}
 }
 
@@ -248,22 +320,34 @@ func (l *detector) process(s *Service, e *elsewhere) {
 	to := &l.Services[at]
 	to.Count, to.Memory = cmp.Or(s.Count, to.Count), cmp.Or(s.Memory, to.Memory)
 	to.Grace, to.Signal = cmp.Or(s.Grace, to.Grace), cmp.Or(s.Signal, to.Signal)
-	to.Port, to.Listens, to.Private = cmp.Or(to.Port, s.Port), to.Listens || s.Listens, s.Private
+	to.Port, to.Listens, to.Private = cmp.Or(to.Port, s.Port), to.Listens || s.Listens, to.Private || s.Private
 	to.Volumes, to.Environment = append(to.Volumes, s.Volumes...), append(to.Environment, s.Environment...)
+	l.takeProbes(to, s, e.file)
 	switch {
 	case s.Command == "":
 		return
 	case at > 0:
 		to.Command, to.Direct = s.Command, s.Direct
-	case l.own != nil && (e.docker || l.own.start == ""):
-		to.Command, to.Direct = s.Command, s.Direct
-	case l.own != nil || l.closed || !l.replaceCommand(s.Command):
+	case !l.startWeb(to, s, e):
 		l.decide("the server of the image, not "+s.Command, e.file)
 		return
-	default:
-		l.fitCommand(to, s.Command, e.file)
 	}
+	l.undecide(`^` + s.Name + `: `)
 	l.decide(s.Name+": "+s.Command, e.file)
+}
+
+// takeProbes gives a service the health checks that another platform has for it. They replace the guess that it has a
+// page at /.
+func (l *detector) takeProbes(to, stated *Service, from string) {
+	if stated.Readiness == nil && stated.Startup == nil && stated.Liveness == nil && stated.Watch == 0 {
+		return
+	}
+	to.Readiness, to.Startup, to.Liveness, to.Watch = stated.Readiness, stated.Startup, stated.Liveness, stated.Watch
+	to.Listens = to.Port != 0 && to.Readiness == nil && (to.Listens || to.Startup != nil)
+	if to.Readiness != nil && to.Health != "" {
+		l.undecide(`^health check `)
+	}
+	l.decide("the health checks of "+to.Name, from)
 }
 
 // replaceCommand replaces the command of our image. It returns false if the last stage leaves that to its base, which
@@ -288,7 +372,7 @@ func (l *detector) fitCommand(web *Service, command, from string) {
 	}
 	if port := commandPort(command); port != 0 && port != web.Port && !strings.Contains(command, "PORT:-") {
 		web.Port = port
-		l.Decisions = slices.DeleteFunc(l.Decisions, func(d Decision) bool { return strings.HasPrefix(d.What, "port ") })
+		l.undecide(`^port `)
 		l.listen(port, from)
 	}
 	if matches(`(?:uvicorn|flask run|runserver|hypercorn|daphne)\b`, find(`(?:^|&&|;)([^&;]*)$`, command)) &&

@@ -31,6 +31,8 @@ type Proposal struct {
 	Decisions []Decision
 	// HookDeclared means that the hook of the first service is the one that a file such as Procfile names.
 	HookDeclared bool
+	// WithoutWeb means that a file such as Procfile says that no service takes requests.
+	WithoutWeb bool
 	// Checks are sentences about what the user should look at.
 	Checks []string
 	// PortCheck is the one of them that asks for the port; "" if there is none.
@@ -68,10 +70,21 @@ type Service struct {
 	Signal      string
 	Internal    bool // it has no public URL
 	Restart     bool // nothing in it notices a changed file
+	// AfterRelease runs once a release is live.
+	AfterRelease string
+	// Readiness replaces Health and Listens. The probes are nil unless another platform describes them.
+	Readiness, Startup, Liveness *Probe
+	// Watch is how many seconds a new copy must stay up; 0 for the default.
+	Watch int
 }
 
 // Timer is a timer of the manifest.
-type Timer struct{ Name, Schedule, Command string }
+type Timer struct {
+	Name, Schedule, Command string
+	Concurrency             string // "" for the default
+
+	from string // the file of another platform that has it
+}
 
 // Resource is a database or cache.
 type Resource struct {
@@ -114,11 +127,17 @@ type Options struct {
 	LiveResources map[string]string
 	// LiveManifest is the manifest that was last derived for a live app.
 	LiveManifest string
+	// LiveDecisions are those that led to it. Versions before 0.6 stored none.
+	LiveDecisions []Decision
+	// PortGiven means that the user has given web a port.
+	PortGiven bool
 	// WithoutFile means that the rack holds the manifest, so the checks must not refer to slipway.yml.
 	WithoutFile bool
 
 	// ignored are the families of the databases that the Compose file must not suggest.
 	ignored []string
+	// earlier are the files of other platforms that keep the reading that the app went live with.
+	earlier []string
 }
 
 // detector examines the files of one app.
@@ -141,6 +160,10 @@ type detector struct {
 	// platforms are the settings for other platforms, and compose what a Compose file says.
 	platforms []*elsewhere
 	compose   composed
+	// refusal is the first mistake in those settings.
+	refusal error
+	// onlyCommand is the command of a worker, if nothing else says how to start the app.
+	onlyCommand string
 	// run is how the authors run their own image.
 	run usage
 	// workdir is the working directory of our image, and origin the directory of the source that it has.
@@ -199,6 +222,13 @@ func newDetector(files fs.FS, o Options) *detector {
 
 // Look proposes files for the app in a directory, or for the only one below it.
 func Look(files fs.FS, o Options) (*Proposal, error) {
+	if o.LiveManifest != "" {
+		return lookAtLive(files, o)
+	}
+	return lookKeepingDatabases(files, o)
+}
+
+func lookKeepingDatabases(files fs.FS, o Options) (*Proposal, error) {
 	p, err := look(files, o)
 	if err != nil || o.LiveResources == nil {
 		return p, err
@@ -277,16 +307,21 @@ func (l *detector) propose() (*Proposal, error) {
 		}
 	}
 	l.readPlatforms()
+	if l.refusal != nil {
+		return nil, l.refusal
+	}
 	l.readCompose()
 	l.findDockerfile()
 	s, err := l.stack()
-	if err != nil && l.own == nil {
-		return nil, err
-	}
-	if err != nil {
+	if err != nil && l.own != nil {
 		s = unknown{l}
+	} else if err != nil {
+		if s = l.stackOfWorker(); s == nil {
+			return nil, err
+		}
 	}
 	l.readDotenv()
+	l.takeBuildCommands()
 	l.takeNeeds()
 	s.needs()
 	l.fillVariables()
@@ -295,7 +330,11 @@ func (l *detector) propose() (*Proposal, error) {
 	} else if err := s.image(); err != nil {
 		return nil, err
 	}
+	l.addBuildSteps()
 	l.takeProcesses()
+	if l.refusal != nil {
+		return nil, l.refusal
+	}
 	l.fitDockerfile()
 	l.finish()
 	return &l.Proposal, nil
@@ -418,7 +457,7 @@ func (unknown) port() (int, string) { return 0, "" }
 func (l *detector) finish() {
 	web := &l.Services[0]
 	web.Listens = web.Listens && web.Health == "" && web.Port != 0
-	if web.Listens {
+	if web.Listens && web.Startup == nil {
 		l.decide("health checks only connect", "no page at / found")
 	}
 	if web.Port == 0 {
@@ -442,6 +481,11 @@ func (l *detector) decide(what, from string) {
 	if d := (Decision{what, from}); !slices.Contains(l.Decisions, d) {
 		l.Decisions = append(l.Decisions, d)
 	}
+}
+
+// undecide takes back the decisions that match a pattern.
+func (l *detector) undecide(pattern string) {
+	l.Decisions = slices.DeleteFunc(l.Decisions, func(d Decision) bool { return matches(pattern, d.What) })
 }
 
 func (l *detector) check(format string, args ...any) {

@@ -13,6 +13,9 @@ const renderPort = 10000
 // render reads a render.yaml.
 func render(e *elsewhere, s *setting) {
 	s.skip("version", "previews", "previewsEnabled")
+	for _, group := range s.all("envVarGroups") {
+		e.groups = append(e.groups, group.text("name"))
+	}
 	if projects := s.all("projects"); len(projects) > 0 && s.at("services") == nil {
 		if stages := projects[0].all("environments"); len(stages) > 0 {
 			at := slices.IndexFunc(stages, func(s *setting) bool { return matches(`(?i)^prod`, s.peek("name")) })
@@ -26,7 +29,6 @@ func render(e *elsewhere, s *setting) {
 		e.needs = append(e.needs, Resource{Type: "postgres", Version: d.text("postgresMajorVersion")})
 	}
 	for _, group := range s.all("envVarGroups") {
-		group.take("name")
 		renderVariables(e, group, nil)
 	}
 	services := s.all("services")
@@ -43,10 +45,7 @@ func render(e *elsewhere, s *setting) {
 			service.skip("plan", "region", "ipAllowList")
 			e.needs = append(e.needs, Resource{Type: "redis"})
 		case kind == "cron" && renderCommand(service) != "":
-			var timer Service
-			renderService(e, service, &timer)
-			e.timers = append(e.timers, Timer{cmp.Or(Name(service.peek("name")), "timer"), service.text("schedule"),
-				timer.Command})
+			renderCron(e, service)
 		case kind == "worker" && renderCommand(service) != "" && service.at("rootDir") == nil:
 			renderService(e, service, e.service(service.peek("name")))
 		case kind == "pserv" && renderCommand(service) != "" && service.at("rootDir") == nil:
@@ -58,6 +57,38 @@ func render(e *elsewhere, s *setting) {
 			e.rest = append(e.rest, "the service "+service.peek("name"))
 		}
 	}
+	if len(services) > 0 {
+		e.withoutWeb = web < 0
+	}
+	for _, service := range services {
+		for _, v := range service.all("envVars") { // a group that is not in the file is in Render's dashboard
+			if name := v.peek("fromGroup"); name != "" && !slices.Contains(e.groups, name) {
+				e.rest = append(e.rest, "the variables of the group "+name)
+			}
+		}
+	}
+}
+
+// renderCron reads a cron job. A timer gets the variables of the app, so its command sets those with another value.
+func renderCron(e *elsewhere, s *setting) {
+	var job Service
+	renderService(e, s, &job)
+	t := Timer{Name: cmp.Or(Name(s.peek("name")), "timer"), Schedule: s.text("schedule"), Command: job.Command}
+	if e.earlier {
+		renderVariables(e, s, nil)
+	} else {
+		renderVariables(e, s, &job)
+		t.Concurrency = "Forbid" // Render never runs a job twice at once
+	}
+	for _, v := range job.Environment {
+		name, value, _ := strings.Cut(strings.ReplaceAll(v, "$${", "${"), "=")
+		if _, has := e.env[name]; has {
+			t.Command = "export " + commandLine([]string{name + "=" + value}) + "; " + t.Command
+		} else {
+			e.setEnv(name, value)
+		}
+	}
+	e.timers = append(e.timers, t)
 }
 
 func renderCommand(s *setting) string { return s.peek("startCommand") + s.peek("dockerCommand") }
@@ -65,13 +96,13 @@ func renderCommand(s *setting) string { return s.peek("startCommand") + s.peek("
 func renderService(e *elsewhere, s *setting, to *Service) {
 	s.take("type", "name", "runtime", "env", "startCommand", "dockerCommand")
 	s.skip("region", "plan", "autoDeploy", "autoDeployTrigger", "branch", "repo", "buildFilter")
-	if matches(`^(?:(?:pip3? install|npm (?:ci|install|i\b|run build)|yarn|pnpm|bundle install|poetry install|uv sync|go build)`+
-		`[^&;]*(?:&&|;|$)\s*)+$`, s.peek("buildCommand")) {
+	if !slices.ContainsFunc(stepsOf(s.peek("buildCommand")), func(step string) bool {
+		return !matches(installs, step) && !matches(usualBuild+`|^go build [^&;|]*$`, step)
+	}) {
 		s.skip("buildCommand")
 	}
 	to.Command = renderCommand(s)
 	if to.Name == "" { // a timer
-		renderVariables(e, s, nil)
 		return
 	}
 	to.Count, to.Grace = find(`^(\d+)$`, s.text("numInstances")), seconds(s.at("maxShutdownDelaySeconds"))
@@ -124,15 +155,4 @@ func renderVariables(e *elsewhere, s *setting, own *Service) {
 			e.env[name] = variable{required: true}
 		}
 	}
-}
-
-// railway reads a railway.json or railway.toml.
-func railway(e *elsewhere, s *setting) {
-	s.skip("$schema", "build.builder", "build.watchPatterns", "deploy.restartPolicyType", "deploy.restartPolicyMaxRetries",
-		"deploy.healthcheckTimeout", "deploy.sleepApplication", "deploy.runtime")
-	e.docker, e.build.Dockerfile = true, s.text("build", "dockerfilePath")
-	web := e.service("web")
-	web.Command, web.Count = s.text("deploy", "startCommand"), find(`^(\d+)$`, s.text("deploy", "numReplicas"))
-	web.Direct = web.Command != ""
-	e.health, e.release = s.text("deploy", "healthcheckPath"), strings.Join(s.texts("deploy", "preDeployCommand"), " && ")
 }

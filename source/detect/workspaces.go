@@ -109,6 +109,9 @@ func (n *node) serves(p packageJSON) bool {
 
 // build returns the steps that build the app, after the members that it needs. Turborepo knows the order itself.
 func (n *node) build() string {
+	if command := n.statedBuild(); command != "" {
+		return n.buildStep(command)
+	}
 	var commands []string
 	for _, p := range n.parts {
 		if p.script("build") != "" {
