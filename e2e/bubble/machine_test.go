@@ -59,6 +59,8 @@ type machine struct {
 	// memory returns how much a process uses; nil means 1 MiB. Set it before the agent starts.
 	memory   func(*api.Assignment) api.Bytes
 	assigned sync.Map // the assignment of each process that got a network, by its ID
+	// killed has the IDs of the processes that a user has asked to kill, which waits for no router.
+	killed sync.Map
 }
 
 // line is the network connection of a machine. Its zero value holds nothing back.
@@ -231,8 +233,9 @@ type guarded struct {
 }
 
 func (g guarded) Signal(ctx context.Context, id api.ProcessID, sig syscall.Signal) error {
+	_, killed := g.m.killed.Load(id)
 	for _, m := range g.m.rack.machines {
-		if m.leadsTo(id) && !m.removed.Load() && !g.m.leaderless.Load() {
+		if m.leadsTo(id) && !m.removed.Load() && !g.m.leaderless.Load() && !killed {
 			g.m.rack.t.Errorf("process %s gets %s while the router of %s leads to it", id, sig, m.name)
 		}
 	}

@@ -148,9 +148,10 @@ func (c *caller) try(call *calls.Call, app api.AppName) {
 	g := generator{Rand: c.random, call: call, app: app, list: func(of *calls.Call) []string { return c.ids(of, app) }}
 	request := g.request()
 	failedBefore := c.r.t.Failed()
+	c.announce(request, call)
 	_, err := c.send(call, request)
 	c.accepted[call.Name] = c.accepted[call.Name] || err == nil
-	if call == calls.RemoveNode.Call && err == nil {
+	if call == calls.RemoveNode.Call {
 		c.noteRemovedNodes()
 	}
 	if *printRequests {
@@ -161,6 +162,19 @@ func (c *caller) try(call *calls.Call, app api.AppName) {
 	}
 	if c.r.t.Failed() && !failedBefore {
 		c.r.t.Logf("the last request was %s {%.2000v}: %v", call.Name, request, err)
+	}
+}
+
+// announce tells the machines of a request after which a router may lead to a process that gets a signal. It comes
+// before the request, because an agent can act before the answer arrives.
+func (c *caller) announce(request proto.Message, call *calls.Call) {
+	for _, m := range c.r.machines {
+		switch {
+		case call == calls.KillProcess.Call:
+			m.killed.Store(api.ProcessID(request.(*pb.ObjectRequest).GetId()), true)
+		case call == calls.RemoveNode.Call && request.(*pb.NodeRequest).GetNode() == m.name:
+			m.removed.Store(true) // noteRemovedNodes takes it back after a refusal
+		}
 	}
 }
 
