@@ -92,9 +92,10 @@ func (m *Manifest) unmountedNotes() (notes []string) {
 	return notes
 }
 
-// CheckStorage returns a *Problems if a service would not get the storage that it asks for, unless it is the same in
-// Options.Deployed. Load only warns of that, so that deployed apps go on. A new build is refused.
-func (m *Manifest) CheckStorage() error {
+// CheckNew returns a *Problems if a service would not get the storage that it asks for, or a timer's schedule is
+// ambiguous, unless it is the same in Options.Deployed. Load only warns of that, so that deployed apps go on. A new build
+// is refused.
+func (m *Manifest) CheckNew() error {
 	if len(m.refusals) == 0 {
 		return nil
 	}

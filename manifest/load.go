@@ -51,7 +51,7 @@ type Options struct {
 	// Passwords go by the first names.
 	StoredAs map[api.ResourceName]api.ResourceName
 	// Deployed are the releases of the app that were deployed, the one in force first. A service keeps the volumes that
-	// it has there, even if a new app would get others from the same manifest. See Manifest.CheckStorage.
+	// it has there, even if a new app would get others from the same manifest. See Manifest.CheckNew.
 	Deployed []*api.Release
 	// KeptDefaults has the default images that existing resources and poolers started with, by service. They keep them
 	// unless the manifest names an image or a version. Any other gets the current default.
@@ -73,6 +73,7 @@ func Load(text string, o Options) (*Manifest, error) {
 
 	dialect, evidence := grammar.Check(root, o.File, l.Report)
 	m := &Manifest{Dialect: Dialect(dialect), Evidence: Evidence(evidence)}
+	l.forConvox = !evidence.IsSlipways(o.File)
 
 	l.services = &service.Loader{Report: l.Report, Dialect: dialect, AllowPrivileged: o.AllowPrivileged}
 	l.mounts = &mounts.Loader{
@@ -88,7 +89,7 @@ func Load(text string, o Options) (*Manifest, error) {
 	}
 	m.exposures = exposuresOf(warnings)
 	m.NotActing, m.platforms, m.instead = l.Ineffective()
-	m.volumeNotes, m.refusals = l.mounts.Notes, l.mounts.Refusals
+	m.volumeNotes, m.refusals = l.mounts.Notes, append(l.mounts.Refusals, l.unclear...)
 	m.undurable, m.unaddressed = l.undurable, l.values.unaddressed
 	m.unused = l.unused(m, append(vars, l.values.used...))
 	if len(problems) == 0 {
@@ -156,12 +157,14 @@ func (l *loader) read(m *Manifest, root *tree.Node) {
 type loader struct {
 	*tree.Report
 	options   Options
+	forConvox bool // the manifest was written for Convox
 	env       map[string]string
 	values    variables
 	services  *service.Loader
 	mounts    *mounts.Loader
-	undurable []Problem // see Manifest.CheckDurable
-	delivered int       // bytes that services receive so far
+	undurable []Problem      // see Manifest.CheckDurable
+	unclear   []tree.Finding // schedules; see Manifest.CheckNew
+	delivered int            // bytes that services receive so far
 }
 
 // checkEnvironment refuses names and values that cannot be passed to a process.

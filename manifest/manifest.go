@@ -48,7 +48,7 @@ type Manifest struct {
 	leads        string // see LeadsToData
 
 	volumeNotes []string           // what may surprise about valid volumes
-	refusals    []tree.Finding     // see CheckStorage
+	refusals    []tree.Finding     // see CheckNew
 	exposures   []Exposure         // see Exposures
 	undurable   []Problem          // see CheckDurable
 	unaddressed map[string]Problem // by variable; see CheckAddresses

@@ -54,7 +54,7 @@ func TestServicesThatListOnePathShareIt(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			err = m.CheckStorage()
+			err = m.CheckNew()
 			if c.refusal != "" {
 				if err == nil || !strings.Contains(err.Error(), c.refusal) {
 					t.Errorf("got %v, want a refusal with %q", err, c.refusal)

@@ -126,10 +126,10 @@ func TestStorageOfANewApp(t *testing.T) {
 				t.Fatalf("%s: %v", name, err)
 			}
 			if c.refusal != "" {
-				mentions(t, fmt.Sprint(name, ": ", m.CheckStorage()), c.refusal)
+				mentions(t, fmt.Sprint(name, ": ", m.CheckNew()), c.refusal)
 				break
 			}
-			if got := storageOf(m); got != c.fresh || m.CheckStorage() != nil || len(m.Warnings) > 0 {
+			if got := storageOf(m); got != c.fresh || m.CheckNew() != nil || len(m.Warnings) > 0 {
 				t.Errorf("%s mounts %q, want %q; warnings: %v", name, got, c.fresh, m.Warnings)
 			}
 			o.Deployed = releaseOf(t, c.text, o)
@@ -147,8 +147,8 @@ func TestStorageOfAnUpgradedApp(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}
-			if got := storageOf(m); got != c.upgraded || m.CheckStorage() != nil {
-				t.Errorf("%s mounts %q, want %q; error: %v", name, got, c.upgraded, m.CheckStorage())
+			if got := storageOf(m); got != c.upgraded || m.CheckNew() != nil {
+				t.Errorf("%s mounts %q, want %q; error: %v", name, got, c.upgraded, m.CheckNew())
 			}
 			told := fmt.Sprint(m.Warnings)
 			if !strings.Contains(told, c.warning) || c.warning == "" && len(m.Warnings) > 0 {
@@ -182,10 +182,10 @@ func TestStorageAfterAChange(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if err := m.CheckStorage(); storageOf(m) != c.want || (err != nil) != (c.refusal != "") {
+		if err := m.CheckNew(); storageOf(m) != c.want || (err != nil) != (c.refusal != "") {
 			t.Errorf("%s mounts %q, want %q; error: %v", name, storageOf(m), c.want, err)
 		}
-		mentions(t, fmt.Sprint(m.CheckStorage()), c.refusal)
+		mentions(t, fmt.Sprint(m.CheckNew()), c.refusal)
 	}
 }
 

@@ -1,7 +1,6 @@
 package manifest
 
 import (
-	"slices"
 	"strings"
 
 	"slipway/api"
@@ -68,50 +67,9 @@ func (l *loader) timer(f tree.Field, m *Manifest) Timer {
 		l.Problem(n, "timer %s has no schedule", tree.Short(f.Name)).Hint("add schedule: \"0 3 * * *\"")
 		return t
 	}
-	t.Schedule = l.schedule(n.Get("schedule"))
+	t.Schedule = l.schedule(f.Name, n.Get("schedule"))
 	l.checkRuns(&t)
 	return t
-}
-
-// schedule reads the five fields of cron, or the six of AWS, where the last is a year and "?" means "*".
-func (l *loader) schedule(n *tree.Node) string {
-	if slices.Contains(cron.Words, n.String("")) {
-		return n.Text
-	}
-	fields := strings.Fields(n.String(""))
-	if len(fields) != 5 && len(fields) != 6 || values.HasControl(n.Text) {
-		l.Problem(n, "invalid schedule expression: %s", tree.Short(n.Source)).
-			Hint("write the five fields of cron, such as 0 3 * * *, or a word such as @daily")
-		return ""
-	}
-	if len(fields) == 6 {
-		if fields[5] != "*" && fields[5] != "?" {
-			l.Warn(n, "%s: the sixth field, a year, is ignored", n.Path)
-		}
-		fields = fields[:5]
-		fields[4] = cron.FromAWSDays(fields[4])
-	}
-	for i, f := range cron.Fields {
-		if fields[i] == "?" {
-			fields[i] = "*"
-		}
-		if strings.Contains(fields[i], "?") {
-			l.Problem(n, "timer %s invalid, schedule cannot contain ?", timerName(n)).
-				Hint("? may only stand for a whole field; write * or values")
-			return ""
-		}
-		if !f.Accepts(fields[i]) {
-			l.Problem(n, "invalid schedule expression: %s (the %s must be *, or values from %d to %d with , - and /)",
-				tree.Short(n.Source), f.What, f.Low, f.High)
-			return ""
-		}
-	}
-	if !strings.HasPrefix(fields[2], "*") && !strings.HasPrefix(fields[4], "*") {
-		l.Warn(n,
-			"%s: as in cron, it runs on the days of the month and also on the days of the week, not only where both match",
-			n.Path)
-	}
-	return strings.Join(fields, " ")
 }
 
 // checkRuns checks that a schedule ever runs.
@@ -122,9 +80,4 @@ func (l *loader) checkRuns(t *Timer) {
 	if _, err := cron.Parse(t.Schedule, t.Timezone); err != nil {
 		l.Problem(t.node.Get("schedule"), "timer %s never runs: %s", tree.Short(string(t.Name)), err)
 	}
-}
-
-// timerName returns the name in a path "timers.NAME.schedule".
-func timerName(n *tree.Node) string {
-	return strings.TrimSuffix(strings.TrimPrefix(n.Path, "timers."), ".schedule")
 }

@@ -20,7 +20,7 @@ type Schedule struct {
 // parser parses the five fields of cron(8). If both the day of the month and the day of the week are given, either one
 // must match.
 var parser = cron.MustNewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor |
-	cron.DowOrDom | cron.StepWildcard | cron.StrictDays)
+	cron.DowOrDom | cron.StepWildcard | cron.StrictDays | cron.LenientSteps)
 
 // Parse parses the schedule and time zone of a manifest; "" is UTC.
 func Parse(schedule, zone string) (Schedule, error) {

@@ -25,6 +25,14 @@ var Fields = []Field{
 // Words stand for whole schedules.
 var Words = []string{"@hourly", "@daily", "@midnight", "@weekly", "@monthly", "@yearly", "@annually"}
 
+// IsAWS reports whether six fields are a schedule of AWS for every year. AWS requires a ? for exactly one of the two
+// days, and has no day 0. No schedule that begins with seconds looks like that.
+func IsAWS(fields []string) bool {
+	days := strings.FieldsFunc(fields[4], func(r rune) bool { return r == ',' || r == '-' || r == '/' })
+	return (fields[2] == "?") != (fields[4] == "?") && fields[5] == "*" && !slices.Contains(days, "0") &&
+		!slices.Contains([]string{fields[0], fields[1], fields[3]}, "?")
+}
+
 // FromAWSDays converts days of the week from AWS, where 1 is Sunday, to cron, where 0 is.
 func FromAWSDays(days string) string {
 	var out strings.Builder
@@ -34,7 +42,19 @@ func FromAWSDays(days string) string {
 		}
 		out.WriteRune(r)
 	}
-	return out.String()
+	return EndOnSaturday(out.String())
+}
+
+// EndOnSaturday gives an end to each step of days that has none, so that 1/2 becomes 1-6/2. That is what it means at
+// AWS and in Nomad. In cron, it goes on to day 7, which is Sunday.
+func EndOnSaturday(days string) string {
+	parts := strings.Split(days, ",")
+	for i, part := range parts {
+		if first, step, stepped := strings.Cut(part, "/"); stepped && first != "7" && !strings.ContainsAny(first, "*-") {
+			parts[i] = first + "-6/" + step
+		}
+	}
+	return strings.Join(parts, ",")
 }
 
 // Accepts reports whether s is a list of *, values, ranges and steps.

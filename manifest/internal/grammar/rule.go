@@ -209,7 +209,7 @@ type checker struct {
 func Check(root *tree.Node, file string, r *tree.Report) (Dialect, Evidence) {
 	c := &checker{Report: r}
 	c.check(root, TopLevel())
-	c.reportUnknown(c.isSlipways(file))
+	c.reportUnknown(c.evidence.IsSlipways(file))
 	return c.dialect(), c.evidence
 }
 

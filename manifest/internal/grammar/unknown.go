@@ -16,12 +16,12 @@ type unknownKey struct {
 	known Keys
 }
 
-// isSlipways reports whether a manifest was written for Slipway rather than for Convox. Its name tells that, or else
+// IsSlipways reports whether a manifest was written for Slipway rather than for Convox. Its name tells that, or else
 // its keys do. One without a name is read as a stored manifest is: for Convox.
-func (c *checker) isSlipways(file string) bool {
+func (e Evidence) IsSlipways(file string) bool {
 	name := strings.ToLower(path.Base(strings.ReplaceAll(file, `\`, "/")))
 	return strings.Contains(name, "slipway") ||
-		name != "." && !strings.Contains(name, "convox") && len(c.evidence.Slipway) > 0
+		name != "." && !strings.Contains(name, "convox") && len(e.Slipway) > 0
 }
 
 // holdsAnchors reports whether a value is a YAML anchor, or a collection of nothing else.
