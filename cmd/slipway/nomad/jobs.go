@@ -134,5 +134,16 @@ func fiveFields(schedule string) string {
 	if len(fields) > 5 {
 		return ""
 	}
+	if len(fields) == 5 {
+		fields[4] = cron.EndOnSaturday(fields[4])
+		if fields[2] != "*" && fields[4] != "*" { // either day counts; cron wants both if one begins with a star
+			fields[2], fields[4] = strings.ReplaceAll(fields[2], "*", "1-31"), strings.ReplaceAll(fields[4], "*", "0-6")
+		}
+		for i, f := range cron.Fields {
+			if !f.Accepts(fields[i]) {
+				return ""
+			}
+		}
+	}
 	return strings.Join(fields, " ")
 }

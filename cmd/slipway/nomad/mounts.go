@@ -85,6 +85,9 @@ func (t *task) mountFile(f *file, target string) bool {
 	row.Text("id", f.id)
 	row.Text("dir", path.Dir(target))
 	row.Text("filename", path.Base(target))
+	if f.executable {
+		row.Flag("executable", true)
+	}
 	return true
 }
 

@@ -105,7 +105,7 @@ var reasons = []struct {
 	{LeftOut, "network_mode pid_mode ipc_mode uts_mode userns_mode", "a process has its own namespaces"},
 	{LeftOut, "config.devices", "name the device with --device of the agent, and ask for it under devices"},
 	{LeftOut, "ephemeral_disk.sticky ephemeral_disk.migrate", "the files of a process end with it; keep data under volumes"},
-	{LeftOut, "perms template.uid template.gid", "every user can read the file, and none can execute it"},
+	{LeftOut, "perms template.uid template.gid", "every user can read the file"},
 	{LeftOut, "dispatch_payload", "a job has parameters, and no payload"},
 	{LeftOut, "group.volume", "no task that was taken mounts it"},
 	{LeftOut, "service network", "no task that serves has it"},

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"strconv"
 	"strings"
 	tree "text/template/parse"
 
@@ -16,6 +17,7 @@ import (
 type file struct {
 	path, content string // the second is a marked text
 	id            string // in configs, once it is there
+	executable    bool
 }
 
 // textMax is the longest text of a manifest.
@@ -56,9 +58,7 @@ func (t *task) readTemplate(n *node) error {
 		n.get("left_delimiter").ignore("the text is the same without it")
 		n.get("right_delimiter").ignore("the text is the same without it")
 	}
-	if perms := n.get("perms"); strings.TrimPrefix(t.peek(perms), "0") == "644" {
-		perms.ignore("every user can read the file")
-	}
+	executable := t.readPerms(n.get("perms"), r.isEnv)
 	content, err := r.list(parsed.Root, nil)
 	switch {
 	case err != nil:
@@ -69,8 +69,25 @@ func (t *task) readTemplate(n *node) error {
 	case t.isLate(content) || len(content) > textMax || strings.ContainsRune(content, 0):
 		return errors.New("a file of a manifest is a text of at most 128 KiB, and the same for all processes")
 	}
-	t.files = append(t.files, file{path: destination, content: content})
+	t.files = append(t.files, file{path: destination, content: content, executable: executable})
 	return nil
+}
+
+// readPerms reports whether a template's mode makes it executable. A file of a manifest has no other permissions.
+func (t *task) readPerms(perms *node, isEnv bool) (executable bool) {
+	mode, err := strconv.ParseUint(t.peek(perms), 8, 12)
+	switch {
+	case err != nil:
+		return false
+	case mode&0o111 == 0 && mode&0o444 == 0o444:
+		perms.ignore("every user can read the file")
+	case mode&0o111 == 0, isEnv:
+	case mode&0o555 == 0o555:
+		perms.take()
+	default:
+		perms.take().change("every user can read and execute the file")
+	}
+	return mode&0o111 != 0
 }
 
 // inTask returns where the container sees a path of the task's directory.
