@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"math"
+	"strings"
 	"time"
 )
 
@@ -96,11 +97,21 @@ type JobRequest struct {
 	Memory   Bytes         `json:"memory,omitempty"`
 	GPUs     int           `json:"gpus,omitempty"`
 	Pool     PoolName      `json:"pool,omitempty"`
-	// After is a job of the app that must succeed first.
-	After JobID `json:"after,omitempty"`
+	// After is a job of the app that must succeed first. So must all those in AlsoAfter.
+	After     JobID   `json:"after,omitempty"`
+	AlsoAfter []JobID `json:"also_after,omitempty"`
 	// Key makes the request return the job that has this key, if the app has one. If that job was asked to do something
 	// else, the request is refused.
 	Key string `json:"key,omitempty"`
+}
+
+// JoinJobs lists jobs for a person, as in "JA, JB".
+func JoinJobs(ids []JobID) string {
+	names := make([]string, len(ids))
+	for i, id := range ids {
+		names[i] = string(id)
+	}
+	return strings.Join(names, ", ")
 }
 
 // JobStatus is the status of a job.
@@ -114,7 +125,7 @@ const (
 	JobSucceeded JobStatus = "succeeded"
 	JobFailed    JobStatus = "failed"
 	JobCancelled JobStatus = "cancelled"
-	JobSkipped   JobStatus = "skipped" // the job before it did not succeed
+	JobSkipped   JobStatus = "skipped" // a job before it did not succeed
 )
 
 // Ended reports whether the job has no processes, and gets none unless it is retried.
@@ -196,9 +207,11 @@ type JobInfo struct {
 	Image   string    `json:"image,omitempty"`
 	Author  string    `json:"author,omitempty"`
 	Timer   TimerName `json:"timer,omitempty"`
-	After   JobID     `json:"after,omitempty"`
-	Key     string    `json:"key,omitempty"`
-	Created time.Time `json:"created"`
+	// After and AlsoAfter are the jobs that must succeed first.
+	After     JobID     `json:"after,omitempty"`
+	AlsoAfter []JobID   `json:"also_after,omitempty"`
+	Key       string    `json:"key,omitempty"`
+	Created   time.Time `json:"created"`
 	// Sequence is higher for a later job, whatever the clocks say. It is 0 in the records of older versions.
 	Sequence uint64    `json:"sequence,omitzero"`
 	Started  time.Time `json:"started,omitzero"`

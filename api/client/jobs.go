@@ -10,6 +10,11 @@ import (
 
 // RunJob creates a job, and does not wait for it.
 func (c *Client) RunJob(ctx context.Context, app api.AppName, r api.JobRequest) (api.JobInfo, error) {
+	if len(r.AlsoAfter) > 0 {
+		if err := c.needLevel(ctx, 16, "wait for several jobs"); err != nil {
+			return api.JobInfo{}, err
+		}
+	}
 	return one[api.JobInfo](c.rpc.RunJob(ctx,
 		&pb.RunJobRequest{App: string(app), Job: pb.Marshal(r), RequestId: requestID()}))
 }

@@ -99,6 +99,17 @@ func (c *levelConn) check(ctx context.Context, method string) error {
 	return nil
 }
 
+// needLevel returns an error if the rack is below a level, and would therefore ignore the request to do something.
+func (c *Client) needLevel(ctx context.Context, least api.Level, something string) error {
+	var header metadata.MD
+	rack, err := one[api.RackInfo](c.rpc.GetRack(ctx, &pb.GetRackRequest{}, grpc.Header(&header)))
+	if level, _ := pb.StatedLevel(header); err != nil || level >= least {
+		return err
+	}
+	return api.Errorf(api.CodeConflict, "the rack runs slipway %s, which cannot %s; upgrade it: slipway rack upgrade",
+		rack.Version, something)
+}
+
 // isTooOld reports whether a version belongs to a release before the oldest one that this client works with.
 // Development builds have no version number, and are accepted.
 func isTooOld(version string) bool {

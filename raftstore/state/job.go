@@ -25,7 +25,8 @@ type StopJob struct {
 	Cause  string
 }
 
-// RetryJob gives new tries to the tasks of an ended job that have not succeeded.
+// RetryJob gives new tries to the tasks of an ended job that have not succeeded. It also reopens the jobs that were
+// skipped for it.
 type RetryJob struct{ Job api.JobID }
 
 // NoteJobs records why the tasks of jobs wait.
@@ -184,24 +185,6 @@ func (c *change) checkOpenJobs(app api.AppName) *api.Error {
 		"app %q has %d jobs that have not ended, which is the limit; use one job with many tasks: --tasks", app, n)
 }
 
-// checkAfter notes whether a job still waits for the one before it, or returns an error if it would wait for ever.
-func (c *change) checkAfter(j *Job) *api.Error {
-	if !j.Blocked {
-		return nil
-	}
-	switch before, ok := c.Job(j.After); {
-	case !ok || before.App != j.App:
-		return api.NotFoundSee("job", string(j.After), nil, "slipway jobs -a "+string(j.App))
-	case before.Status == api.JobSucceeded:
-		j.Blocked = false
-	case !before.Active():
-		return api.Errorf(api.CodeConflict,
-			"job %s is %s, so nothing can run after it; retry it first: slipway jobs retry %s -a %s", before.ID,
-			before.Status, before.ID, j.App)
-	}
-	return nil
-}
-
 func (cmd StopJob) apply(c *change) *api.Error {
 	j, ok := c.Job(cmd.Job)
 	switch {
@@ -264,15 +247,7 @@ func (c *change) settleJob(j *Job) {
 	j.Stranded = nil
 	c.indexJob(j, true)
 	c.event("job."+string(j.Status), j.App, string(j.ID), j.Cause)
-	for _, id := range slices.Collect(table.Values(c.jobsAfter, string(j.ID))) {
-		if j.Status != api.JobSucceeded {
-			c.stopJob(api.JobID(id), api.JobSkipped, "job "+string(j.ID)+" before it is "+string(j.Status))
-			continue
-		}
-		next := c.ownJob(api.JobID(id))
-		next.Blocked, next.Moved = false, c.at
-		c.indexJob(next, true)
-	}
+	c.tellSuccessors(j)
 }
 
 func (cmd RetryJob) apply(c *change) *api.Error {
@@ -284,6 +259,15 @@ func (cmd RetryJob) apply(c *change) *api.Error {
 		return api.Errorf(api.CodeConflict, "job %s is %s; only one that has ended without success can be retried", j.ID,
 			j.Status)
 	}
+	if err := c.retryJob(j); err != nil || c.older().skippedJobsStaySkipped() {
+		return err
+	}
+	c.retrySuccessors(j)
+	return nil
+}
+
+// retryJob opens a job that has ended. If it returns an error, it has changed nothing.
+func (c *change) retryJob(j *Job) *api.Error {
 	next := *j
 	if err := c.openJob(&next); err != nil {
 		return err

@@ -27,9 +27,12 @@ type Job struct {
 	Author string        `json:"author,omitempty"`
 	Timer  api.TimerName `json:"timer,omitempty"`
 	Key    string        `json:"key,omitempty"`
-	// After is the job before it. Blocked means that it has not succeeded yet.
-	After   api.JobID `json:"after,omitempty"`
-	Blocked bool      `json:"blocked,omitempty"`
+	// After and AlsoAfter are its predecessors. Blocked means that not all of them have succeeded yet. Until they have,
+	// Passed lists those that did, because their records may be removed.
+	After     api.JobID   `json:"after,omitempty"`
+	AlsoAfter []api.JobID `json:"also_after,omitzero" since:"16"`
+	Blocked   bool        `json:"blocked,omitempty"`
+	Passed    []api.JobID `json:"passed,omitzero" since:"16"`
 
 	Status api.JobStatus `json:"status"`
 	// Result is the status that it gets when it has stopped, and Cause the reason.
@@ -221,7 +224,10 @@ func (c *change) indexJob(j *Job, kept bool) {
 	id := string(j.ID)
 	set(c, &c.jobsOf, kept, newestFirst(j.App, j.Sequence, j.Created, id), id)
 	set(c, &c.jobsOpen, kept && !j.Status.Ended(), oldestFirst(j.Sequence, j.Created, id), id)
-	set(c, &c.jobsAfter, kept && j.Blocked && !j.Status.Ended(), string(j.After)+id, id)
+	awaited := j.Awaited()
+	for _, before := range j.Predecessors() {
+		set(c, &c.jobsAfter, kept && !j.Status.Ended() && slices.Contains(awaited, before), string(before)+id, id)
+	}
 	if j.Key != "" {
 		set(c, &c.jobKeys, kept, string(j.App)+"/"+j.Key, id)
 	}

@@ -319,3 +319,6 @@ func (o older) drainsClaimBesideOneOffs() bool { return o < FormatV07 }
 
 // The database that proves a backup counts as a user of the first generation on its node.
 func (o older) proofsHoldTheFirstGeneration() bool { return o < FormatV07 }
+
+// Retrying a job does not reopen the jobs that were skipped for it.
+func (o older) skippedJobsStaySkipped() bool { return o < FormatV07 }

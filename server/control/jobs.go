@@ -176,8 +176,9 @@ func jobInfo(v *state.View, j *state.Job) api.JobInfo {
 	info := api.JobInfo{
 		ID: j.ID, App: j.App, JobSpec: j.Spec, Status: j.Status, Cause: j.Cause, Wait: j.Wait, Release: j.Release,
 		Build: j.Build, Image: j.Runs.Image, Author: j.Author, Timer: j.Timer, After: j.After, Key: j.Key,
-		Sequence: j.Sequence,
-		Created:  j.Created, Started: j.Started, Ended: j.Ended, Succeeded: n.Succeeded, Failed: n.Failed,
+		AlsoAfter: j.AlsoAfter,
+		Sequence:  j.Sequence,
+		Created:   j.Created, Started: j.Started, Ended: j.Ended, Succeeded: n.Succeeded, Failed: n.Failed,
 		Running: n.Running, Waiting: j.Waiting(), Retried: n.Retried, Interrupted: n.Interrupted, Killed: n.Killed,
 	}
 	info.CPU, info.Memory, info.Pool = j.Runs.Scale.Ask.CPU, j.Runs.Scale.Ask.Memory, j.Runs.PoolName()

@@ -49,7 +49,8 @@ func (s CLI) jobsCommand() *cobra.Command {
 			s.changeJob("Cancelling ", (*client.Client).CancelJob)),
 		s.jobCommand("retry", "Retry a job's failed tasks",
 			"Retry the tasks of a job that did not succeed, with the same image and\n"+
-				"environment variables. This includes tasks whose result is unknown.\n\n"+
+				"environment variables. This includes tasks whose result is unknown. Jobs that\n"+
+				"were skipped because of this one wait for it again, and run if it succeeds.\n\n"+
 				"The command returns immediately. To wait for the result, run\n"+
 				"`slipway jobs wait`.",
 			s.changeJob("Retrying ", (*client.Client).RetryJob)),
@@ -134,7 +135,8 @@ func (s CLI) printJob(j api.JobInfo) error {
 		{"Longest", extremeText(&j, j.Longest, shell.FormatDuration(j.Longest.Took))},
 		{"Largest", extremeText(&j, j.Largest, j.Largest.PeakMemory.String())}, {"Memory", killedText(&j)},
 		{"Queue", string(j.Queue)}, {"Pool", string(j.Pool)}, {"Service", string(j.Service)}, {"Image", j.Image},
-		{"Release", string(j.Release)}, {"After", string(j.After)}, {"Key", j.Key},
+		{"Release", string(j.Release)}, {"After", api.JoinJobs(append([]api.JobID{j.After}, j.AlsoAfter...))},
+		{"Key", j.Key},
 		{"Created", s.Ago(j.Created) + " by " + cmp.Or(prefixed("timer ", string(j.Timer)), j.Author)},
 		{"Started", s.Ago(j.Started)}, {"Ended", s.Ago(j.Ended)},
 		{"Starts", about(j.Estimate.Start)}, {"Ends", about(j.Estimate.End)}, {"Estimate", j.Estimate.Note},

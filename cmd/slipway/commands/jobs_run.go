@@ -25,7 +25,7 @@ type jobFlags struct {
 	api.JobRequest
 	timeout, deadline shell.Period
 	memory            string
-	env               []string
+	env, after        []string
 	detach            bool
 }
 
@@ -68,7 +68,8 @@ func (s CLI) jobsRunCommand() *cobra.Command {
 	flags.StringVar((*string)(&f.Pool), "pool", "", "the pool whose nodes run the tasks")
 	flags.StringArrayVarP(&f.env, "env", "e", nil, "set an environment variable, as NAME=VALUE; may be repeated")
 	flags.StringVar((*string)(&f.Queue), "queue", "", "queue to run the job in")
-	flags.StringVar((*string)(&f.After), "after", "", "start after this other job succeeds; skip if it does not")
+	flags.StringArrayVar(&f.after, "after", nil,
+		"start after this other job succeeds; skip if it does not; may be repeated")
 	flags.StringVar(&f.Key, "key", "",
 		"idempotency key; if a job already has this key, use that job instead of creating one")
 	flags.BoolVarP(&f.detach, "detach", "d", false, "do not wait for the job")
@@ -91,7 +92,10 @@ func (f *jobFlags) read(flags *pflag.FlagSet, args []string) (dir string, err er
 			return "", err
 		}
 	}
-	if f.Env, err = namedValues("--env", f.env); err != nil {
+	if f.Env, err = shell.NamedValues("--env", f.env); err != nil {
+		return "", err
+	}
+	if err := f.readAfter(); err != nil {
 		return "", err
 	}
 	if dash := flags.ArgsLenAtDash(); dash >= 0 {
@@ -112,9 +116,24 @@ func (f *jobFlags) read(flags *pflag.FlagSet, args []string) (dir string, err er
 		return "", shell.Usage("a job of the manifest has its name; --name is for an image or a directory")
 	default:
 		f.Name = api.JobName(args[0])
-		f.Parameters, err = namedValues("a parameter", args[1:])
+		f.Parameters, err = shell.NamedValues("a parameter", args[1:])
 	}
 	return "", err
+}
+
+// readAfter puts the values of --after into the request. An empty one is usually the output of a command that failed.
+func (f *jobFlags) readAfter() error {
+	for i, id := range f.after {
+		switch {
+		case id == "":
+			return shell.Usage("--after is empty; give it the ID of a job, or leave it out")
+		case i == 0:
+			f.After = api.JobID(id)
+		default:
+			f.AlsoAfter = append(f.AlsoAfter, api.JobID(id))
+		}
+	}
+	return nil
 }
 
 // nameAfter checks a directory, and gives its name to the job if that has none.
@@ -127,19 +146,6 @@ func (f *jobFlags) nameAfter(dir string) error {
 		f.Name = api.JobName(name)
 	}
 	return err
-}
-
-// namedValues reads arguments of the form NAME=VALUE.
-func namedValues(what string, args []string) (map[string]string, error) {
-	all := map[string]string{}
-	for _, arg := range args {
-		name, value, ok := strings.Cut(arg, "=")
-		if _, twice := all[name]; !ok || twice {
-			return nil, shell.Usage("write %s as NAME=VALUE, and each name once; got %q", what, name)
-		}
-		all[name] = value
-	}
-	return all, nil
 }
 
 func (s CLI) runJob(ctx context.Context, rack *client.Client, app api.AppName, f *jobFlags, dir string) (err error) {

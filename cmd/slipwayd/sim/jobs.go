@@ -127,6 +127,9 @@ func (r *run) jobAction() {
 		Take: time.Duration(1+w.pick(40)) * time.Second, Fails: func(task, try int) bool { return task%5 >= try+2 }})
 	if len(last) > 0 && w.pick(5) == 0 {
 		cmd.Job.After = last[0].ID
+		if len(last) > 2 {
+			cmd.Job.AlsoAfter = []api.JobID{last[2].ID}
+		}
 	}
 	w.Submit("ann", cmd, nil)
 }

@@ -128,7 +128,9 @@ func divide(v *state.View, c *scheduler.Cluster, open []*state.Job, all []*outlo
 		if o.Spec.Parallel > 0 {
 			w.Ready = min(w.Ready, o.Spec.Parallel)
 		}
-		if !o.Active() || o.Blocked && slices.ContainsFunc(all, func(b *outlook) bool { return b.ID == o.After }) {
+		awaited := o.Awaited()
+		holds := func(before *outlook) bool { return slices.Contains(awaited, before.ID) }
+		if !o.Active() || o.Blocked && slices.ContainsFunc(all, holds) {
 			w.Ready = 0
 		}
 	}

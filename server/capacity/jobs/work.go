@@ -113,8 +113,11 @@ func held(v *state.View, j *state.Job) api.JobWait {
 	if b, ok := v.Build(j.Build); ok && b.Status != api.BuildComplete {
 		return api.JobWait{Kind: api.WaitBuild, Text: fmt.Sprintf("build %s makes its image", b.ID)}
 	}
-	if j.Blocked {
-		return api.JobWait{Kind: api.WaitJob, Text: fmt.Sprintf("job %s has to succeed first", j.After)}
+	switch awaited := j.Awaited(); {
+	case len(awaited) == 1:
+		return api.JobWait{Kind: api.WaitJob, Text: fmt.Sprintf("job %s has to succeed first", awaited[0])}
+	case len(awaited) > 1:
+		return api.JobWait{Kind: api.WaitJob, Text: fmt.Sprintf("jobs %s have to succeed first", api.JoinJobs(awaited))}
 	}
 	if b := v.HeldJob(j); b != nil {
 		return api.JobWait{Kind: api.WaitData, Text: b.Text}
