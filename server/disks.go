@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"io"
 	"path/filepath"
 	"time"
 
@@ -53,4 +54,8 @@ func (s *Server) answerDisk(ctx context.Context, open *pb.Open, to PeerStream) e
 		return err
 	}
 	return to.Send(&pb.Frame{Kind: &pb.Frame_Answer{Answer: pb.Marshal(reply)}})
+}
+
+func (s *Server) writeVolumeBackup(ctx context.Context, record api.VolumeID, backup api.BackupID, w io.Writer) error {
+	return volumes.WriteTar(ctx, s.vault, record, backup, w)
 }

@@ -31,7 +31,8 @@ func (c *Client) DeleteBackup(ctx context.Context, app api.AppName, id api.Backu
 	return pb.FromError(err)
 }
 
-// ReadBackup writes the dump in a backup, in the same format as Export.
+// ReadBackup writes the dump in a backup, in the same format as Export. For a backup of volumes, it writes a tar
+// archive with one directory for each volume.
 func (c *Client) ReadBackup(ctx context.Context, app api.AppName, id api.BackupID, w io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -112,6 +112,7 @@ func TestALostVolumeComesBackFromTheNight(t *testing.T) {
 		}
 		r.write(first, "later", "lost")
 		home.powerOff()
+		r.types("slipway backups get -a shop "+string(first.Backups[0].ID), "data/uploads/a\x00", "\x00precious\x00")
 		r.advises("slipway nodes remove " + home.name + "; then: slipway backups restore web -a shop")
 		r.must(nil, r.RemoveNode(r.ctx, home.name))
 		v, err := r.restoreVolume("shop", client.RestoreRequest{Volume: first.ID})

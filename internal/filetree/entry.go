@@ -23,6 +23,7 @@ const (
 	Directory = 0o040000
 	Regular   = 0o100000
 	Symlink   = 0o120000
+	Pipe      = 0o010000
 )
 
 // Entry describes a file, a directory or a link.

@@ -109,11 +109,12 @@ func (s CLI) backupLine(b *api.Backup) string {
 func (s CLI) getBackupCommand() *cobra.Command {
 	file := ""
 	c := s.NewCommand(shell.Command{
-		Use: "get BACKUP", Short: "Download a database backup", Args: shell.Between(1, 1),
-		Long: "Download a database backup's dump to a file or to standard output, like\n" +
-			"`slipway resources export`. If the download fails, no partial file is left\n" +
-			"behind.",
-		Example: "  slipway backups get KABCDEFGHIJ -f shop.sql",
+		Use: "get BACKUP", Short: "Download a backup of a database or of volumes", Args: shell.Between(1, 1),
+		Long: "Download a backup to a file or to standard output. For a database, you get a\n" +
+			"dump, as from `slipway resources export`. For volumes, you get a tar archive\n" +
+			"with one directory for each volume. If the download fails, no partial file is\n" +
+			"left behind.",
+		Example: "  slipway backups get KABCDEFGHIJ -f shop.sql\n  slipway backups get KBCDEFGHIJK | tar -x",
 		Check:   func(context.Context, []string) error { return s.CheckOutput(file) },
 		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
 			write := func(w io.Writer) error { return c.Rack.ReadBackup(ctx, c.App, api.BackupID(c.Args[0]), w) }
