@@ -359,3 +359,21 @@ func TestARefusedProposalFailsAlone(t *testing.T) {
 		r.mentions("the failure", b.Failure, "10 proposals of small wait")
 	})
 }
+
+func TestAProposersPromotionBecomesAProposal(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		succeeded(r, r.deploy("production", bare(1, "")))
+		succeeded(r, r.deploy("staging", bare(2, "")))
+		const line = "slipway promote --from staging -a production"
+		viewer := &rack{Client: r.person("viewer", api.RoleViewer), t: t, ctx: r.ctx}
+		proposer := &rack{Client: r.person("agent", api.RoleProposer), t: t, ctx: r.ctx}
+		viewer.refusesLine(line, "may not deploy")
+		if _, err := proposer.tries(line); api.CodeOf(err) != api.CodeConflict {
+			t.Errorf("the proposer gets %v", err)
+		}
+		p := r.proposal(api.ProposalWaiting)
+		r.deploymentsAre(1)
+		r.must(r.person("ann", api.RoleDeployer).Approve(r.ctx, "production", p.ID))
+		succeeded(r, r.end("production", r.proposal(api.ProposalDone).Deployment))
+	})
+}

@@ -50,7 +50,8 @@ func (s CLI) newPromoteCommand() *cobra.Command {
 			"If a variable that the Dockerfile reads with ARG differs from the value in the\n" +
 			"images, the rack first rebuilds them from the same source and base images.\n\n" +
 			"If the app has gates that are not yet satisfied (see `slipway pipeline`), the\n" +
-			"deployment waits as a proposal and the command exits with code 3.\n\n" +
+			"deployment waits as a proposal and the command exits with code 3. With the\n" +
+			"proposer role, --from always creates a proposal that waits for approval.\n\n" +
 			"During a canary deployment, --continue skips the remaining wait and moves the\n" +
 			"next share of clients to the new release.",
 		Example: "  slipway promote RABCDEFGHIJ\n  slipway promote --continue", Args: shell.Between(0, 1),
@@ -117,6 +118,12 @@ func (s CLI) promoteFrom(ctx context.Context, rack *client.Client, app, from api
 			made, err = rack.PromoteFrom(ctx, app, from, p.rehearse)
 			return err
 		})
+		if api.CodeOf(err) == api.CodeDenied { // a proposer may still ask for approval
+			change := api.ProposedChange{Kind: api.ProposePromotion, From: from, Rehearse: p.rehearse}
+			if asked, refused := rack.Propose(ctx, app, change); api.CodeOf(refused) != api.CodeDenied {
+				made, err = asked, refused
+			}
+		}
 		return string(made.ID), err
 	})
 	if err != nil {
