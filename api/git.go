@@ -227,6 +227,18 @@ type GitRun struct {
 	Told GitRunStatus `json:"told,omitempty"`
 }
 
+// Stage is the status as people see it. A queued run without a message waits for nothing: the rack is fetching its
+// commit or, for a pull request, preparing the preview.
+func (r GitRun) Stage() string {
+	switch {
+	case r.Status != RunQueued || r.Message != "":
+		return string(r.Status)
+	case r.Pull != 0:
+		return "preparing"
+	}
+	return "fetching"
+}
+
 // GitInfo describes a connection.
 type GitInfo struct {
 	GitConnection

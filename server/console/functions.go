@@ -172,6 +172,7 @@ var tones = map[string]string{
 	"live": "ok", "kept": "ok", "proved": "ok", "valid": "ok", "sync": "ok", "sending": "ok",
 	"updating": "go", "promoting": "go", "pending": "go", "assigned": "go", "pulling": "go", "starting": "go",
 	"joining": "go", "stopping": "go", "building": "go", "queued": "go", "deploying": "go", "renaming": "go",
+	"fetching": "go", "preparing": "go",
 	"rolling-back": "warn", "rolling back": "warn", "draining": "warn", "cordoned": "warn", "waiting": "warn",
 	"paused": "warn", "suspended": "warn", "degraded": "warn", "in trouble": "warn", "untried": "warn",
 	"not renewed": "warn", "behind": "warn", "held": "warn", "blocked": "warn",

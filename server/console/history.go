@@ -115,7 +115,7 @@ func (h *history) rows() (rows []changeRow) {
 	for _, run := range h.runs() {
 		if h.build(run.Build).ID == "" && run.Deployment == "" {
 			rows = append(rows, changeRow{Title: run.Title, Commit: run.Commit, Author: run.Author, At: run.Created,
-				State: string(run.Status), Says: run.Message})
+				State: run.Stage(), Says: run.Message})
 		}
 	}
 	slices.SortStableFunc(rows, func(a, b changeRow) int { return b.At.Compare(a.At) })

@@ -205,7 +205,7 @@ func (s CLI) followRun(ctx context.Context, rack *client.Client, run api.GitRun)
 				run = r
 			}
 		}
-		if now := strings.TrimSpace(string(run.Status) + " " + shell.OneLine(run.Message)); now != told {
+		if now := strings.TrimSpace(run.Stage() + " " + shell.OneLine(run.Message)); now != told {
 			told = now
 			s.Say("Commit %.10s: %s", run.Commit, now)
 		}
@@ -246,7 +246,7 @@ func (s CLI) listGit(ctx context.Context, c shell.Call) error {
 				last = g.Runs[0]
 			}
 			rows = append(rows, []string{string(g.App), g.Host, g.Repository, shell.OneLine(cmp.Or(g.Tag, g.Branch)),
-				fmt.Sprintf("%.10s", last.Commit), string(last.Status), fmt.Sprint(len(g.Pulls)), shell.OneLine(g.Problem)})
+				fmt.Sprintf("%.10s", last.Commit), last.Stage(), fmt.Sprint(len(g.Pulls)), shell.OneLine(g.Problem)})
 		}
 		return s.Table([]string{"APP", "HOST", "REPOSITORY", "BRANCH", "COMMIT", "STATUS", "PULLS", "PROBLEM"}, rows)
 	})
@@ -272,7 +272,7 @@ func (s CLI) listRuns(ctx context.Context, c shell.Call) error {
 		var rows [][]string
 		for _, r := range g.Runs {
 			rows = append(rows, []string{fmt.Sprint(r.Number), string(r.Target), fmt.Sprintf("%.10s", r.Commit),
-				string(r.Status), s.Ago(r.Created), shell.OneLine(r.Author), shell.OneLine(cmp.Or(r.Message, r.Title))})
+				r.Stage(), s.Ago(r.Created), shell.OneLine(r.Author), shell.OneLine(cmp.Or(r.Message, r.Title))})
 		}
 		return s.Table([]string{"RUN", "APP", "COMMIT", "STATUS", "STARTED", "AUTHOR", "ABOUT"}, rows)
 	})
