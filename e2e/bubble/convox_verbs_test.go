@@ -280,6 +280,10 @@ func endVerbs() []verb {
 		{"apps cancel", []ask{{row: "POST /apps/{app}/cancel", path: "/apps/shop/cancel", status: 409, want: "no deployment in progress"}}},
 		{"apps import --file shop.tgz -a copy", []ask{
 			{row: "POST /apps", form: url.Values{"name": {"copy"}, "generation": {"2"}}, want: `"name":"copy"`},
+			{row: "POST /apps/{app}/builds/import", path: "/apps/copy/builds/import", body: exportOf(shop, "copy")[:99], status: 400},
+		}},
+		{"apps import --file shop.tgz -a copy, after the upload has failed", []ask{
+			{row: "POST /apps", form: url.Values{"name": {"copy"}, "generation": {"2"}}, want: `"name":"copy"`},
 			{row: "POST /apps/{app}/builds/import", path: "/apps/copy/builds/import", body: exportOf(strings.Replace(shop, "web:", "copy:", 1), "copy"), want: `"release":"R[A-Z]{10}"`},
 			{row: "POST /apps/{app}/releases", path: "/apps/copy/releases", form: url.Values{"env": {"VERSION=two"}}, want: `"env":"VERSION=two"`},
 			{row: "GET /apps/{app}", path: "/apps/copy", as: "deploy", want: `"parameters":{}`},

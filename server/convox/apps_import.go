@@ -66,16 +66,18 @@ func createApp(c *call) error {
 	}
 	if err == nil {
 		c.conn.recordNewApp(name)
+		c.failedUploads.Delete(name)
 	}
 	return c.json(shapes.AppOf(a), err)
 }
 
-// unfinishedImport returns an app if it has only imported builds, and has either never run or has a database that has
-// refused its first dump.
+// unfinishedImport returns an app if it has only imported builds or the upload of its first one has failed, and has
+// either never run or has a database that has refused its first dump.
 func unfinishedImport(c *call, name api.AppName) (a api.AppInfo, ok bool) {
 	builds, err := c.rack.Builds(c, name)
 	built := slices.ContainsFunc(builds, func(b api.BuildInfo) bool { return b.Process != "" })
-	if err != nil || len(builds) == 0 || built {
+	_, uploadFailed := c.failedUploads.Load(name)
+	if err != nil || len(builds) == 0 && !uploadFailed || built {
 		return a, false
 	}
 	if a, err = c.rack.App(c, name); err != nil || a.Status == "deleting" {

@@ -61,6 +61,9 @@ func buildRoutes() []route {
 			answer: shapes.Build{}, serve: func(c *call) error {
 				b, err := c.rack.ImportBuild(c, c.app(), c.r.Body)
 				c.conn.recordImportedBuild(c.app())
+				if err != nil && c.conn.importsApp(c.app()) {
+					c.failedUploads.Store(c.app(), struct{}{})
+				}
 				return c.json(shapes.BuildOf(c.app(), b), err)
 			},
 		},

@@ -40,6 +40,8 @@ type API struct {
 	cfg  Config
 	mux  *http.ServeMux
 	safe http.Handler
+	// failedUploads has the names of the apps that `apps import` has created and then left without a build.
+	failedUploads sync.Map
 }
 
 // New returns a handler for all routes.
@@ -98,6 +100,8 @@ type call struct {
 	socket  *socket   // the websocket, once it is open
 	input   io.Reader // what the client of the websocket sends
 	exits   bool      // the client gets an exit status
+
+	failedUploads *sync.Map // see API
 }
 
 // answer serves a request with its route, and sends the error if there is one.
@@ -131,6 +135,7 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request, rt *route, id string
 	c := &call{
 		Context: r.Context(), w: w, r: r, id: id, sources: a.cfg.Sources, now: a.cfg.Now, log: a.cfg.Log,
 		rack: client.New(&callerConn{a.cfg.Conn, secret, rt.calls}), conn: connOf(r.Context()),
+		failedUploads: &a.failedUploads,
 	}
 	c.sawApp = c.conn.begin(secret, api.AppName(r.PathValue("app")))
 	defer c.conn.end()
