@@ -15,6 +15,7 @@ import (
 	"slipway/cmd/slipway/commands"
 	"slipway/cmd/slipway/develop"
 	"slipway/cmd/slipway/shell"
+	"slipway/internal/flagonce"
 )
 
 // version is set with -ldflags.
@@ -33,7 +34,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	s.JSON = s.JSON || asksForJSON(args)
-	err := s.Execute(ctx, root)
+	err := execute(ctx, s, root, args)
 	s.Close()
 	if e, ok := errors.AsType[*shell.ExitError](err); err == nil || ok && e.Err == nil {
 		return shell.ExitCode(ctx, err)
@@ -48,6 +49,14 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		}
 	}
 	return shell.ExitCode(ctx, err)
+}
+
+// execute runs the command, unless that would drop a value of a flag.
+func execute(ctx context.Context, s *shell.Shell, root *cobra.Command, args []string) error {
+	if twice := flagonce.Check(root, args); twice != nil {
+		return shell.Usage("%w", twice)
+	}
+	return s.Execute(ctx, root)
 }
 
 // asksForJSON looks for --json itself, because cobra stops parsing flags at the first mistake.

@@ -47,6 +47,9 @@ func inspectCommand() *cobra.Command {
 				return err
 			}
 			questions := (&inspector{q: q, out: cmd.OutOrStdout()}).commands()
+			if err := checkFlags(questions, args[1:], cmd.ErrOrStderr()); err != nil {
+				return err
+			}
 			questions.SetArgs(args[1:])
 			questions.SetOut(cmd.OutOrStdout())
 			questions.SetErr(cmd.ErrOrStderr())

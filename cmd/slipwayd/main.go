@@ -18,6 +18,7 @@ import (
 	"slipway/cmd/slipwayd/check"
 	"slipway/cmd/slipwayd/upload"
 	"slipway/internal/flaghelp"
+	"slipway/internal/flagonce"
 	"slipway/internal/writebehind"
 	"slipway/server"
 )
@@ -61,6 +62,9 @@ func exitCode(err error) int {
 // run is the whole program, which tests call as well.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) error {
 	root := rootCommand()
+	if err := checkFlags(root, args, stderr); err != nil {
+		return err
+	}
 	root.SetArgs(args)
 	root.SetIn(stdin)
 	root.SetOut(stdout)
@@ -70,6 +74,19 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		return nil
 	}
 	return err
+}
+
+// checkFlags refuses a flag that is given twice. A server or an agent starts anyway, because its flags come from a
+// systemd unit and then from the operator's file, and a refusal would take the machine out of the rack.
+func checkFlags(root *cobra.Command, args []string, stderr io.Writer) error {
+	switch twice := flagonce.Check(root, args); {
+	case twice == nil:
+	case twice.Command.Name() == "server", twice.Command.Name() == "agent":
+		fmt.Fprintf(stderr, "slipwayd: warning: --%s is given more than once; the last value is used\n", twice.Flag)
+	default:
+		return api.Errorf(api.CodeInvalid, "%w", twice)
+	}
+	return nil
 }
 
 // rootCommand builds the tree of commands.

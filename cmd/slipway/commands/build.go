@@ -6,7 +6,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -62,19 +61,12 @@ func (f *BuildFlags) add(flags *pflag.FlagSet) {
 }
 
 // options returns the options for the builder.
-func (f *BuildFlags) options() (api.BuildOptions, error) {
-	o := api.BuildOptions{NoCache: f.noCache, Development: f.development}
-	for _, arg := range f.args {
-		name, value, ok := strings.Cut(arg, "=")
-		if !ok || name == "" {
-			return o, shell.Usage("--build-args takes NAME=VALUE, got %q", arg)
-		}
-		if o.Args == nil {
-			o.Args = map[string]string{}
-		}
-		o.Args[name] = value
+func (f *BuildFlags) options() (o api.BuildOptions, err error) {
+	o = api.BuildOptions{NoCache: f.noCache, Development: f.development}
+	if len(f.args) > 0 {
+		o.Args, err = shell.NamedValues("--build-args", f.args)
 	}
-	return o, nil
+	return o, err
 }
 
 func (s CLI) buildCommand() *cobra.Command {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -147,6 +149,10 @@ func (s CLI) readDrainTarget(ctx context.Context, url string, headers []string) 
 	for _, h := range headers {
 		name, value, given := strings.Cut(h, ":")
 		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
+		same := func(other string) bool { return strings.EqualFold(other, name) }
+		if slices.ContainsFunc(slices.Collect(maps.Keys(t.Headers)), same) {
+			return t, shell.Usage("--header names %s twice; write it once, with commas between its values", name)
+		}
 		if !given && read {
 			return t, shell.Usage("standard input has only one secret; write the others as --header \"Name: value\"")
 		}

@@ -16,7 +16,6 @@ import (
 	"slipway/api/client"
 	"slipway/cmd/slipway/archive"
 	"slipway/cmd/slipway/shell"
-	"slipway/internal/dotenv"
 	"slipway/manifest"
 	"slipway/source"
 )
@@ -167,12 +166,12 @@ func (s CLI) planImport(file string, f importFlags) (*importPlan, error) {
 	if err := api.CheckName("app", string(p.App)); err != nil {
 		return nil, shell.Usage("%w; name the app with -a", err)
 	}
-	maps.Copy(p.env, a.Env)
-	for i, arg := range f.env {
-		if !dotenv.Set(p.env, arg) {
-			return nil, shell.Usage("--env number %d is not of the form NAME=VALUE", i+1)
-		}
+	given, err := shell.NamedValues("--env", f.env)
+	if err != nil {
+		return nil, err
 	}
+	maps.Copy(p.env, a.Env)
+	maps.Copy(p.env, given)
 	p.source = source.ManifestFile{Name: "convox.yml", Text: a.Build.Manifest}
 	if f.source != "" {
 		if p.source, err = source.ReadManifest(f.source, ""); err != nil {

@@ -81,14 +81,11 @@ func (s CLI) importNomad(ctx context.Context, name string, f nomadFlags) error {
 }
 
 func (s CLI) readNomad(ctx context.Context, name string, f nomadFlags) (*nomad.App, error) {
-	o := nomad.Options{Shell: s.Env, Vars: map[string]string{}}
-	for i, pair := range f.vars {
-		variable, value, ok := strings.Cut(pair, "=")
-		o.Vars[variable] = value
-		if !ok {
-			return nil, shell.Usage("--var number %d is not of the form NAME=VALUE", i+1)
-		}
+	vars, err := shell.NamedValues("--var", f.vars)
+	if err != nil {
+		return nil, err
 	}
+	o := nomad.Options{Shell: s.Env, Vars: vars}
 	var files []nomad.File
 	for _, name := range append([]string{name}, f.varFiles...) {
 		var content []byte

@@ -178,7 +178,7 @@ func (s CLI) setLoginProviderCommand() *cobra.Command {
 			query := url.Values{}
 			for _, text := range parameters {
 				name, value, ok := strings.Cut(text, "=")
-				query.Set(name, value)
+				query.Add(name, value)
 				if !ok {
 					return shell.Usage("write --param as NAME=VALUE, such as prompt=consent")
 				}

@@ -34,7 +34,7 @@ func (s CLI) testCommand() *cobra.Command {
 			"  slipway builds test --release v3 --timeout 10m",
 		Args: shell.Between(0, 1),
 		Check: func(_ context.Context, _ []string) (err error) {
-			if how.env, err = namedValues("--env", variables); err != nil {
+			if how.env, err = shell.NamedValues("--env", variables); err != nil {
 				return err
 			}
 			return nil

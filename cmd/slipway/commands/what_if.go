@@ -87,17 +87,11 @@ func (s CLI) whatIfAddCommand() *cobra.Command {
 			if _, err := strconv.Atoi(cpu); err == nil && cores < 1000 {
 				cores *= 1000
 			}
-			nodes = client.NewNodes{Count: n, Pool: api.PoolName(pool), Labels: map[string]string{}}
+			nodes = client.NewNodes{Count: n, Pool: api.PoolName(pool)}
 			// the rack checks the range
 			nodes.Capacity = api.Amount{CPU: cores, Memory: bytes}
-			for _, label := range labels {
-				name, value, ok := strings.Cut(label, "=")
-				if !ok || name == "" {
-					return shell.Usage("--label takes NAME=VALUE, got %q", label)
-				}
-				nodes.Labels[name] = value
-			}
-			return nil
+			nodes.Labels, err = shell.NamedValues("--label", labels)
+			return err
 		},
 		Run: s.OnRack(func(ctx context.Context, c shell.Call) error {
 			return s.whatIf(ctx, c, client.WhatIf{AddNodes: &nodes})
