@@ -75,6 +75,7 @@ func (r Request) lookOptions(ctx context.Context, s Terminal, held api.Held) det
 		for _, d := range held.Decisions {
 			o.LiveDecisions = append(o.LiveDecisions, detect.Decision(d))
 		}
+		o.LiveDockerfile = cmp.Or(held.Files[detect.Beside], held.Files["Dockerfile"])
 	}
 	o.PortGiven = !held.Settled && slices.ContainsFunc(slices.Concat(held.Changes, held.Edits, r.Changes), givesWebAPort)
 	isService := edit.Has(cmp.Or(held.Derived, held.Manifest), "services", detect.MongoName)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"slipway/api"
+	"slipway/internal/upstream"
 	"slipway/manifest"
 	"slipway/source/edit"
 )
@@ -111,6 +112,20 @@ func TestTheDockerfileFollowsTheSource(t *testing.T) {
 
 	m, _ = deployed(t, Request{Dir: t.TempDir(), Known: known})
 	mentions(t, m.Held.Files["Dockerfile"]+m.Warnings[0], "node:20", "reuses the last manifest")
+}
+
+func TestALiveAppKeepsItsDefaultVersion(t *testing.T) {
+	dir := writeTree(t, t.TempDir(), nodeApp(""))
+	m, known := deployed(t, Request{Dir: dir})
+	mentions(t, m.Held.Files["Dockerfile"], "FROM node:"+upstream.CurrentVersions().Node+"-slim")
+
+	known.Held.Files["Dockerfile"] = "FROM node:24-slim AS base\n" // as version 0.6 began it
+	for range 2 {
+		m, known = deployed(t, Request{Dir: dir, Known: known})
+		mentions(t, m.Held.Files["Dockerfile"], "FROM node:24-slim")
+	}
+	m, _ = deployed(t, Request{Dir: writeTree(t, dir, nodeApp("26")), Known: known})
+	mentions(t, m.Held.Files["Dockerfile"], "FROM node:26-slim")
 }
 
 func TestAPortIsNeverGuessedOrDropped(t *testing.T) {

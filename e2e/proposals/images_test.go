@@ -23,6 +23,7 @@ import (
 	"slipway/e2e/need"
 	"slipway/e2e/programs"
 	"slipway/e2e/rig"
+	"slipway/internal/upstream"
 )
 
 // The settings of the official images, as far as Dockerfiles depend on them.
@@ -38,16 +39,39 @@ var (
 	nginx  = v1.Config{Cmd: []string{"nginx", "-g", "daemon off;"}, StopSignal: "SIGQUIT"}
 )
 
-// configs are the images that the Dockerfiles begin with. All have the same files.
+var usual = upstream.CurrentVersions()
+
+// slimPython is the one image without libatomic, which Node needs. The official one lacks it too.
+var slimPython = "python:" + usual.Python + "-slim"
+
+// configs are the images that the Dockerfiles begin with. All others have the same files.
 var configs = map[string]v1.Config{
-	"alpine:3": {}, "nginx:1-alpine": nginx, "node:24-slim": node, "python:3.13-slim": python,
+	upstream.Alpine: {}, upstream.Nginx: nginx, "node:" + usual.Node + "-slim": node, slimPython: python,
 }
 
+// moreConfigs also has the earlier versions that apps with older packages get.
 var moreConfigs = map[string]v1.Config{
-	"python:3.11-slim": python, "ruby:3.4-slim": ruby, "php:8.4-apache": php, "composer:2": {},
-	"maven:3-eclipse-temurin-17": java, "eclipse-temurin:17-jre": java, "node:24": node, "gohugoio/hugo:latest": hugo,
-	"rust:1-bookworm": {}, "debian:bookworm-slim": {}, "elixir:1.18": elixir, "elixir:1.18-slim": elixir,
-	"python:3.13": python,
+	"node:" + usual.Node: node, "node:24": node, "node:24-slim": node,
+	"python:" + usual.Python: python, "python:3.13": python, "python:3.13-slim": python, "python:3.11-slim": python,
+	"ruby:" + usual.Ruby + "-slim": ruby, "ruby:3.4-slim": ruby,
+	"php:" + usual.PHP + "-apache": php, "php:8.4-apache": php, upstream.Composer: {},
+	"maven:3-eclipse-temurin-17": java, "eclipse-temurin:17-jre": java, "gohugoio/hugo:latest": hugo,
+	"rust:1-" + usual.Debian: {}, "debian:" + usual.Debian + "-slim": {},
+	"elixir:" + usual.Elixir: elixir, "elixir:" + usual.Elixir + "-slim": elixir,
+}
+
+// withoutLibatomic returns a layer that deletes the library.
+func withoutLibatomic(t *testing.T) v1.Layer {
+	t.Helper()
+	gone := map[string][]byte{}
+	for _, name := range []string{"libatomic.so.1", "libatomic.so.1.2.0"} {
+		gone["usr/lib/x86_64-linux-gnu/.wh."+name], gone["usr/lib/aarch64-linux-gnu/.wh."+name] = nil, nil
+	}
+	layer, err := crane.Layer(gone)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return layer
 }
 
 // baseImages makes the images and puts them into the registry of the rack.
@@ -71,7 +95,11 @@ func baseImages(t *testing.T, r *rig.Test) {
 	for _, some := range []map[string]v1.Config{configs, moreConfigs} {
 		for name, config := range some {
 			config.Env = append([]string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}, config.Env...)
-			if images[name], err = mutate.AppendLayers(empty.Image, layer); err == nil {
+			layers := []v1.Layer{layer}
+			if name == slimPython {
+				layers = append(layers, withoutLibatomic(t))
+			}
+			if images[name], err = mutate.AppendLayers(empty.Image, layers...); err == nil {
 				images[name], err = mutate.ConfigFile(images[name], withConfig(t, images[name], config))
 			}
 			if err != nil {

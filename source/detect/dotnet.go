@@ -6,12 +6,11 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"slipway/internal/upstream"
 )
 
-const (
-	dotnetPort   = 8080
-	dotnetImages = "mcr.microsoft.com/dotnet/"
-)
+const dotnetPort = 8080
 
 // dotnet is an app with ASP.NET Core.
 type dotnet struct {
@@ -181,12 +180,12 @@ func (d *dotnet) image() error {
 		node, _ = d.nodeBeside(true)
 	}
 	name := cmp.Or(d.property("AssemblyName"), strings.TrimSuffix(path.Base(d.project), path.Ext(d.project)))
-	d.Dockerfile = fmt.Sprintf(`FROM `+dotnetImages+`sdk:%s AS build
+	d.Dockerfile = fmt.Sprintf(`FROM `+upstream.DotNet+`sdk:%s AS build
 WORKDIR /src
 %sCOPY . .
 RUN --mount=type=cache,target=/root/.nuget/packages %s
 %s
-FROM `+dotnetImages+`aspnet:%s
+FROM `+upstream.DotNet+`aspnet:%s
 WORKDIR /app
 COPY --from=build --chown=1000 /out .
 %sENV ASPNETCORE_URLS=http://+:%d ASPNETCORE_FORWARDEDHEADERS_ENABLED=true HOME=/tmp
@@ -203,7 +202,8 @@ CMD %s
 func (d *dotnet) blazor() string {
 	d.decide("pages that Blazor builds, served by nginx", d.project)
 	d.ignore = append(d.ignore, "**/bin", "**/obj")
-	return "FROM " + dotnetImages + "sdk:" + cmp.Or(d.version(), "8.0") + " AS build\nWORKDIR /src\nCOPY . .\nRUN rm -f global.json && " +
+	return "FROM " + upstream.DotNet + "sdk:" + cmp.Or(d.version(), d.usual.DotNet) +
+		" AS build\nWORKDIR /src\nCOPY . .\nRUN rm -f global.json && " +
 		"dotnet publish " + commandLine([]string{d.project}) + " --configuration Release --output /out\n\n" +
 		d.nginx("--from=build /out/wwwroot", "", true)
 }

@@ -106,15 +106,15 @@ func (e *elixir) checkIPv6() {
 
 // image runs the release in the slim image of the same version, which has the libraries that it was linked with.
 func (e *elixir) image() error {
-	from, version := e.pinned("elixir")
+	from, version := e.pinnedVersion("elixir")
 	if version == "" {
 		from, version = "Dockerfile", find(`ELIXIR_VERSION=(\S+)|hexpm/elixir:(\d\S+)`, e.code("Dockerfile"))
 		version = when(!older(version, "1.15"), version) // Debian no longer serves the packages of older images
 	}
 	if version = find(`^(1\.\d+)`, version); version == "" {
-		version, from = "1.18", "mix.exs"
-		if year := e.Left.Year(); !e.Left.IsZero() && year < 2025 { // its packages do not compile with newer ones
-			version, from = cmp.Or(when(year < 2023, "1.14"), "1.17"), fmt.Sprint("the last commit is of ", year)
+		version, from = e.usual.Elixir, "mix.exs"
+		if era, by := e.era(); older(era.Elixir, version) { // its packages do not compile with newer ones
+			version, from = era.Elixir, by
 		}
 		if asked := find(`elixir:\s*"\D*(1\.\d+)`, e.mix); older(version, asked) ||
 			matches(`elixir:\s*"~> 1\.\d+\.\d`, e.mix) {
@@ -132,8 +132,12 @@ func (e *elixir) image() error {
 		e.decide("no "+flySettings+" in the image", "it is for the network of Fly.io")
 		steps += "RUN rm " + flySettings + "\n"
 	}
-	if e.loosely("assets/package.json").at("dependencies") != nil {
-		steps = apt("npm") + steps + "RUN npm install --prefix assets\n"
+	if assets := (packageJSON{e.loosely("assets/package.json"), "assets"}); assets.at("dependencies") != nil {
+		node := apt("npm") // a live app that has Debian's Node keeps it
+		if !strings.Contains(e.LiveDockerfile, node) {
+			node = copyNode(e.nodeVersion(assets))
+		}
+		steps = node + steps + "RUN npm install --prefix assets\n"
 	}
 	e.Dockerfile = fmt.Sprintf(`FROM elixir:%s AS build
 WORKDIR /src

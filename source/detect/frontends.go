@@ -1,11 +1,12 @@
 package detect
 
 import (
-	"fmt"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
+
+	"slipway/internal/upstream"
 )
 
 // frontends returns the packages below the root that build pages or styles for a server, outside of a workspace.
@@ -104,8 +105,8 @@ func (l *detector) assets(endings ...string) string {
 	if script == "" {
 		return node + when(serves, packages) + steps
 	}
-	l.decide("npm run "+script, "scripts."+script+" in package.json")
-	return node + packages + steps + "RUN npm run " + script + "\n"
+	l.decide(l.scriptRunner(script), "scripts."+script+" in package.json")
+	return node + packages + steps + "RUN " + l.scriptRunner(script) + "\n"
 }
 
 // checkFrontends names the pages in the source that the image leaves out.
@@ -139,8 +140,17 @@ func (l *detector) nodeBeside(needed bool) (node, packages string) {
 	if root.uses("@rails/webpacker") {
 		root = packageJSON{settingOf("", "", map[string]any{"dependencies": map[string]any{"webpack": "4"}}), "."}
 	}
-	image := fmt.Sprint("node:", l.nodeVersion(append([]packageJSON{root}, l.frontends()...)...), "-slim")
-	return "COPY --from=" + image + " /usr/local/bin/node /usr/local/bin/\nCOPY --from=" + image +
-		" /usr/local/lib/node_modules /usr/local/lib/node_modules\n" +
-		"RUN for p in npm npx; do ln -sf ../lib/node_modules/npm/bin/$p-cli.js /usr/local/bin/$p; done\n", packages
+	return copyNode(l.nodeVersion(append([]packageJSON{root}, l.frontends()...)...)), packages
+}
+
+// copyNode returns the steps that copy Node and npm from their image. Newer versions also need its libatomic, which
+// the slim images of other languages lack.
+func copyNode(version string) string {
+	from := "COPY --from=node:" + version + "-slim "
+	atomic := number(version) == 0 || number(version) >= upstream.NodeNeedsLibatomic // only new ones go by name
+	return from + "/usr/local/bin/node /usr/local/bin/\n" +
+		from + "/usr/local/lib/node_modules /usr/local/lib/node_modules\n" +
+		when(atomic, from+"/usr/lib/*-linux-*/libatomic.so.1.* /usr/local/lib/\n") +
+		"RUN " + when(atomic, "ldconfig && ") +
+		"for p in npm npx; do ln -sf ../lib/node_modules/npm/bin/$p-cli.js /usr/local/bin/$p; done\n"
 }

@@ -1,6 +1,10 @@
 package detect
 
-import "path"
+import (
+	"path"
+
+	"slipway/internal/upstream"
+)
 
 // generator builds a static site, and needs no settings of ours for that.
 type generator struct {
@@ -15,20 +19,22 @@ type generator struct {
 func generators() []generator {
 	alpine := func(name string) func(*detector) string {
 		return func(*detector) string {
-			return "FROM alpine:3 AS build\nWORKDIR /site\nRUN apk add --no-cache " + name + "\nCOPY . .\n"
+			return "FROM " + upstream.Alpine + " AS build\nWORKDIR /site\nRUN apk add --no-cache " + name + "\nCOPY . .\n"
 		}
 	}
 	python := func(l *detector) string {
 		r, err := l.readRequirements()
 		if err != nil || r.file == "" {
-			return "FROM python:3 AS build\nWORKDIR /site\nRUN " + pip + " 'pelican[markdown]'\nCOPY . .\n"
+			return "FROM python:" + l.pythonVersion(&requirements{}) + " AS build\nWORKDIR /site\nRUN " + pip +
+				" 'pelican[markdown]'\nCOPY . .\n"
 		}
 		install, _ := l.pythonInstall(r)
 		return "FROM python:" + l.pythonVersion(r) + " AS build\nWORKDIR /site\n" + install
 	}
 	ruby := func(l *detector) string {
 		node, packages := l.nodeBeside(true)
-		return "FROM ruby:" + l.rubyVersion("3.3") + " AS build\nWORKDIR /site\n" + node + l.bundle() + packages
+		return "FROM ruby:" + l.rubyVersion(l.usual.SiteRuby) + " AS build\nWORKDIR /site\n" + node + l.bundle() +
+			packages
 	}
 	return []generator{
 		{"Zola", "config.toml", `(?m)^base_url\s*=`, alpine("zola"), "zola build --base-url / --output-dir /pages"},

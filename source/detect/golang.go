@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"slipway/internal/upstream"
 )
 
 const goPort = 8080
@@ -154,11 +156,27 @@ func (g *golang) migrations() {
 	}
 }
 
-func (g *golang) image() error {
-	version, from := find(`(?m)^go (\d+\.\d+)`, g.read("go.mod")), "go.mod"
-	if version == "" || older(version, "1.22") {
-		version, from = "1", "go.mod names none that is kept up"
+// version returns the version of Go. The image does not fetch the toolchain that go.mod asks for, so it has to be that.
+func (g *golang) version() (version, from string) {
+	const tool = "go|golang"
+	least := find(`(?m)^go (\d+\.\d+)`, g.read("go.mod"))
+	from, pinned := g.managedVersion(tool, ".go-version")
+	if pinned = find(`^(1\.\d+)`, pinned); pinned != "" && !older(pinned, least) {
+		return pinned, from
 	}
+	version, from = least, "go.mod"
+	if version == "" || older(version, "1.22") {
+		version, from = g.usual.Go, "go.mod names none that is kept up"
+	}
+	toolchain := find(`(?m)^toolchain go(\d+\.\d+)`, g.read("go.mod"))
+	if strings.Contains(version, ".") && older(version, toolchain) && g.heeds(tool, toolchain, "go.mod") {
+		return toolchain, "toolchain in go.mod"
+	}
+	return version, from
+}
+
+func (g *golang) image() error {
+	version, from := g.version()
 	g.decide("Go "+version, from)
 	g.decide("the program "+g.name(g.dir), "package main in "+cmp.Or(when(g.dir == ".", "the root"), g.dir))
 	g.ignore = append(g.ignore, "*.test")
@@ -186,7 +204,7 @@ func (g *golang) image() error {
 WORKDIR /src
 %s%sRUN --mount=type=cache,target=/root/.cache/go-build %s -o /out/ %s
 
-FROM alpine:3
+FROM `+upstream.Alpine+`
 WORKDIR /app
 COPY --from=build /out bin
 %s%s%sENV PATH=/app/bin:$PATH

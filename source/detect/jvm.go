@@ -2,8 +2,11 @@ package detect
 
 import (
 	"cmp"
+	"fmt"
 	"path"
 	"strings"
+
+	"slipway/internal/upstream"
 )
 
 // jvm is a server in Java or Kotlin without Spring Boot.
@@ -198,9 +201,13 @@ func (v *jvm) image() error {
 	version, s := v.version(), v.start()
 	run := "FROM eclipse-temurin:" + version + "-jre\nWORKDIR /app\nCOPY --from=build --chown=1000 /src .\n"
 	if v.framework == "Tomcat" { // version 10 has renamed the packages
-		old := v.mentions(`import javax\.(?:servlet|ws)`, ".java", ".kt") || !strings.Contains(v.text, "jakarta") ||
-			version == "8"
-		run = "FROM tomcat:" + cmp.Or(when(old, "9"), when(version == "11", "10"), "11") + "-jre" + version +
+		old := v.mentions(`import javax\.(?:servlet|ws)`, ".java", ".kt") || !strings.Contains(v.text, "jakarta")
+		release := upstream.JavaReleaseFor(number(version))
+		if release.Version < number(version) {
+			return v.notKnown("Tomcat has no image for Java %s, only for long-term releases such as %d", version,
+				release.Version)
+		}
+		run = fmt.Sprint("FROM tomcat:", cmp.Or(when(old, upstream.JavaxTomcat), release.Tomcat), "-jre", release.Version) +
 			"\nCOPY --from=build /src/ROOT.war webapps/\nRUN chown -R 1000 conf logs temp webapps work\n"
 	}
 	v.Dockerfile = v.buildStage(version, s.task) + when(s.then != "", " && \\\n    "+s.then) + "\n\n" + run +

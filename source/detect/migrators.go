@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"path"
 	"strings"
+
+	"slipway/internal/upstream"
 )
 
 // migrator is a tool that runs files of SQL. Programs in Go and Rust often leave that to one.
@@ -17,9 +19,9 @@ type migrator struct {
 const goInstall = "GOTOOLCHAIN=auto CGO_ENABLED=0 GOBIN=/out go install "
 
 var migrators = []migrator{
-	{`/\d[^/]*\.sql$`, `\+goose Up`, "module", goInstall + "github.com/pressly/goose/v3/cmd/goose@v3.24.1",
+	{`/\d[^/]*\.sql$`, `\+goose Up`, "module", goInstall + upstream.Goose,
 		`goose -dir DIR KIND "$MIGRATE_URL" up`},
-	{`/\d[^/]*\.up\.sql$`, ``, "module", goInstall + "-tags KIND github.com/golang-migrate/migrate/v4/cmd/migrate@v4.18.1",
+	{`/\d[^/]*\.up\.sql$`, ``, "module", goInstall + "-tags KIND " + upstream.Migrate,
 		`migrate -path DIR -database "$MIGRATE_URL" up`},
 	{`/\d[^/]*/up\.sql$`, ``, "diesel",
 		"cargo install diesel_cli --locked --no-default-features --features KIND --root /tool && cp /tool/bin/* /out",

@@ -1,6 +1,10 @@
 package detect
 
-import "slices"
+import (
+	"slices"
+
+	"slipway/internal/upstream"
+)
 
 // MongoName is the name of the service or the resource that runs MongoDB.
 const MongoName = "mongodb"
@@ -48,7 +52,7 @@ func (l *detector) runOldMongoDB() {
 		l.Services[i].After = "[mongodb]"
 	}
 	l.Services = append(l.Services, Service{
-		Name: "mongodb", Image: "mongo:4.4", Port: 27017, Private: true, Memory: 1024,
+		Name: "mongodb", Image: upstream.OldMongo, Port: 27017, Private: true, Memory: 1024,
 		Volumes:     []string{"mongodb:/data/db", "mongodb-config:/data/configdb"},
 		Environment: []string{"MONGO_INITDB_ROOT_USERNAME=app", "MONGO_INITDB_ROOT_PASSWORD=${MONGO_ROOT_PASSWORD}"},
 	})

@@ -93,7 +93,7 @@ func (n *node) base() string {
 	if !n.pages {
 		versions = append(versions, n.frontends()...)
 	}
-	image := fmt.Sprint("node:", n.nodeVersion(versions...), when(!full, "-slim"))
+	image := "node:" + n.nodeVersion(versions...) + when(!full, "-slim")
 	bin := path.Join("/app", n.app.in("node_modules/.bin")) + when(n.app.dir != ".", ":/app/node_modules/.bin")
 	steps := "FROM " + image + " AS base\nWORKDIR /app\nENV PATH=" + bin + ":$PATH\n" + n.commandTools() +
 		n.install()

@@ -6,6 +6,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"slipway/internal/upstream"
 )
 
 // packageJSON is a package.json.
@@ -41,12 +43,6 @@ func (p packageJSON) expanded(name string) string {
 
 // in returns the path of a file of the package.
 func (p packageJSON) in(name string) string { return path.Join(p.dir, name) }
-
-// installers are the versions of pnpm and Yarn that write a format. The newest ones may not run on the Node of the app.
-var installers = map[string]string{
-	"pnpm 5": "7", "pnpm 6": "8", "pnpm 9": "10",
-	"yarn 4": "2", "yarn 5": "3", "yarn 6": "3", "yarn 7": "4", "yarn 8": "4", "yarn 9": "4", "yarn 10": "4",
-}
 
 // installer is the program that installs the packages of an app.
 type installer struct {
@@ -92,8 +88,8 @@ func (l *detector) isCurrent(p packageJSON, file string) bool {
 func (l *detector) installerOf(root packageJSON) installer {
 	named, version, _ := strings.Cut(root.peek("packageManager"), "@")
 	version, _, _ = strings.Cut(version, "+") // the digest of corepack
-	if !matches(`^(?:npm|pnpm|yarn|bun)$`, named) {
-		named, version = "", ""
+	if !matches(installerNames, named) {
+		named, version = l.devInstaller(root), ""
 	}
 	name, lock, current := l.lockOf(root, named)
 	name = cmp.Or(named, name, when(l.has(root.in("pnpm-workspace.yaml")), "pnpm"),
@@ -102,9 +98,13 @@ func (l *detector) installerOf(root packageJSON) installer {
 		l.decide("packages that "+root.in(lock)+" lacks", root.in("package.json")+" is newer")
 	}
 	i := installer{name: name, lock: lock, install: name + " install" + when(current, " --frozen-lockfile")}
-	if !matches(`^\d[\w.-]*$`, version) {
-		version = installers[name+" "+find(`(?m)^lockfileVersion: '?(\d+)|^__metadata:\n\s+version: (\d+)`,
-			l.read(root.in(lock)))]
+	if name == "npm" {
+		i.setup = npmSetup(root)
+	} else if !matches(`^\d[\w.-]*$`, version) {
+		format := find(`(?m)^lockfileVersion: '?(\d+)|^__metadata:\n\s+version: (\d+)`, l.read(root.in(lock)))
+		usual := map[string]string{"pnpm": l.usual.PNPM, "yarn": upstream.Yarn, "bun": upstream.Bun}[name]
+		usual = cmp.Or(upstream.Installers[name+" "+format], usual)
+		version = l.installerVersion(root, name, usual)
 	}
 	switch {
 	case name == "npm" && lock == "" && !l.Left.IsZero():
@@ -112,12 +112,12 @@ func (l *detector) installerOf(root packageJSON) installer {
 	case name == "npm": // since version 7 it refuses packages that disagree about their peers, as many do
 		i.install = "(npm " + cmp.Or(when(current, "ci"), "install") + " || npm install --legacy-peer-deps)"
 	case name == "pnpm" || name == "bun":
-		i.setup = "npm install -g " + name + "@" + cmp.Or(version, when(name == "bun", "1"), "10")
+		i.setup = "npm install -g " + name + "@" + version
 	case name == "yarn" && number(version) > 1:
 		i.setup = "npm install -g --force @yarnpkg/cli-dist@" + version
 		i.install = "yarn install" + when(current, " --immutable")
 	case name == "yarn": // newer images have no Yarn, and older ones have version 1, which only --force replaces
-		i.setup = "npm install -g --force yarn@1"
+		i.setup = "npm install -g --force yarn@" + version
 	}
 	return i
 }
@@ -161,13 +161,6 @@ func (n *node) install() string {
 	return fmt.Sprintf("%sCOPY %s ./\nRUN %s\nCOPY . .\n", i.env(), strings.Join(names, " "), i.line())
 }
 
-// nodeDefault is the version for an app that asks for none.
-const nodeDefault = 24
-
-// releases are the names that .nvmrc can have for long-term releases.
-var releases = map[string]string{"fermium": "14", "gallium": "16", "hydrogen": "18", "iron": "20", "jod": "22",
-	"krypton": "24"}
-
 // nodeLimits are packages whose versions before some release do not run on the newest Node.
 var nodeLimits = []struct {
 	name, before string
@@ -180,6 +173,7 @@ var nodeLimits = []struct {
 	{"@angular/core", "18", 20}, {"prisma", "5", 18}, {"better-sqlite3", "11", 20}, {"node-sass", "10", 20},
 	{"laravel-mix", "6", 14}, {"laravel-mix", "7", 18}, {"@strapi/strapi", "5", 20},
 	{"gatsby", "6", 20}, {"@vue/cli-service", "6", 22}, {"@angular/core", "20", 22}, {"better-sqlite3", "12", 22},
+	{"better-sqlite3", "12.10", 24},
 }
 
 // lockLimits are old formats of lock files. They tell the age of all packages, also of those that are not known here.
@@ -190,18 +184,30 @@ var lockLimits = []struct {
 	{"package-lock.json", `^[^\[]{0,300}?"lockfileVersion": 1\b`, 16},
 	{"package-lock.json", `^[^\[]{0,300}?"lockfileVersion": 2\b`, 22},
 	{"pnpm-lock.yaml", `^lockfileVersion: '?5`, 18}, {"pnpm-lock.yaml", `^lockfileVersion: '?6`, 22},
+	{"package-lock.json", oldJWA, 24}, {"pnpm-lock.yaml", oldJWA, 24}, {"yarn.lock", oldJWA, 24},
 }
 
-// nodeVersion returns the version of Node that a file names, or the newest that the app and its packages allow.
-func (l *detector) nodeVersion(packages ...packageJSON) int {
-	from, asked := l.pinned("nodejs|node", packages[0].in(".nvmrc"), ".nvmrc", ".node-version")
-	if name, ok := strings.CutPrefix(asked, "lts/"); ok {
-		asked = releases[name]
+// oldJWA matches versions of a package below jsonwebtoken that fail to load without SlowBuffer, which Node 25 removed.
+const oldJWA = `\bjwa(?:-|@|@npm:)(?:1\.[0-3]\.\d+|1\.4\.[01]|2\.0\.0)\b`
+
+// nodeVersion returns the tag for the version of Node that a file names, or the newest that the app and its packages
+// allow.
+func (l *detector) nodeVersion(packages ...packageJSON) string {
+	file, line := l.pinnedVersion("node|nodejs", packages[0].in(".nvmrc"), ".nvmrc", ".node-version")
+	asked := line
+	if name := find(`^lts[/-](\S+)`, line); name != "" {
+		if asked = l.namedNode(name, file); asked != "" && number(asked) == 0 {
+			l.decide("Node "+asked, file)
+			return asked
+		}
 	}
 	if number(asked) != 0 {
-		return l.atLeast(number(asked), from, packages[0])
+		return l.atLeast(number(asked), file, packages[0])
 	}
-	version, from := nodeDefault, "no engines.node, .nvmrc or .node-version with a number"
+	version, from := number(l.usual.Node), "no version in package.json, .nvmrc or .node-version"
+	if matches(`^(?:lts(?:/\*)?|node|stable|latest|current)$`, line) {
+		from = line + " in " + file
+	}
 	// Without a lock file, the app gets the packages of today. One of them may ask for a newer Node than it ever ran on.
 	strict := l.installerOf(packages[0]).lock == "" && l.Left.IsZero() &&
 		matches(`(?m)^engine-strict *= *true`, l.read(".npmrc"))
@@ -221,11 +227,8 @@ func (l *detector) nodeVersion(packages ...packageJSON) int {
 			}
 		}
 	}
-	for _, p := range packages {
-		if allowed := cmp.Or(p.peek("volta", "node"), p.peek("engines", "node")); number(allowed) != 0 {
-			version, from = newestAllowed(allowed, version), "engines.node in package.json"
-			break
-		}
+	if allowed, by := l.allowedNode(packages, version); allowed != 0 {
+		version, from = allowed, by
 	}
 	return l.atLeast(version, from, packages[0])
 }
@@ -241,7 +244,7 @@ var nodeFloors = []struct {
 }
 
 // atLeast decides on a version of Node, or on a newer one if the packages need that.
-func (l *detector) atLeast(version int, from string, p packageJSON) int {
+func (l *detector) atLeast(version int, from string, p packageJSON) string {
 	for _, c := range nodeFloors {
 		if has := p.version(c.name); number(has) > 0 && !older(has, c.since) && version < c.node {
 			version, from = c.node, c.name+" "+has+" in package.json"
@@ -250,19 +253,28 @@ func (l *detector) atLeast(version int, from string, p packageJSON) int {
 	if i := l.installerOf(p); version < 18 && matches(`pnpm@(?:9|1\d)`, i.setup) {
 		version, from = 18, i.lock
 	}
-	l.decide(fmt.Sprint("Node ", version), from)
-	return version
+	if version < 22 && matches(`pnpm@11\b`, l.installerOf(p).setup) {
+		version, from = 22, "pnpm 11 needs it"
+	}
+	tag := l.nodeTag(version, p)
+	l.decide("Node "+tag, from)
+	return tag
 }
 
-// newestAllowed returns the newest major version in a range of npm that is not after limit, or else the oldest.
-func newestAllowed(allowed string, limit int) int {
+// newestAllowed is newestMajor for Node.
+func newestAllowed(allowed string, limit int) int { return newestMajor(allowed, limit, true) }
+
+// newestMajor returns the newest major version in a range of npm that is not after limit, or else the oldest.
+func newestMajor(allowed string, limit int, isNode bool) int {
 	best, oldest := 0, 0
 	for part := range strings.SplitSeq(allowed, "||") {
 		low, high := number(part), number(part)
 		switch upper := find(`<\s*v?(\d+)(?:\.[0x]){0,2}\s*$`, part); {
 		case upper != "":
 			high = number(upper) - 1
-			high -= high % 2 // odd ones are not kept up
+			if isNode && high < 27 { // until then, odd ones had no long-term support
+				high -= high % 2
+			}
 		case matches(`<|\s-\s`, part):
 			high = number(find(`(?:<=?|\s-)\s*v?(\d+)`, part))
 		case strings.Contains(part, ">"):

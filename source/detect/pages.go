@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"path"
 	"strings"
+
+	"slipway/internal/upstream"
 )
 
 const pagesPort = 8080
@@ -23,7 +25,7 @@ func (l *detector) nginx(from, base string, spa bool) string {
 	if spa {
 		missing = base + "/index.html " + base + "/200.html " + base + "/404.html =404; }"
 	}
-	return `FROM nginx:1-alpine
+	return "FROM " + upstream.Nginx + `
 COPY <<EOF /etc/nginx/conf.d/default.conf
 server {
   listen 8080;

@@ -6,6 +6,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"slipway/internal/upstream"
 )
 
 const (
@@ -139,9 +141,19 @@ var phpExtensions = map[string]string{
 	"pdo_pgsql": "libpq-dev", "pgsql": "libpq-dev", "soap": "libxml2-dev", "xsl": "libxslt1-dev", "zip": "libzip-dev",
 }
 
-// extensions returns the steps that add extensions to PHP.
-func (p *php) extensions() string {
-	var names, packages, pecl []string
+// piePackages are the extensions that do not come with PHP, and their names for PIE.
+var piePackages = map[string]string{
+	"apcu": "apcu/apcu", "imagick": "imagick/imagick", "mongodb": "mongodb/mongodb-extension",
+	"redis": "phpredis/phpredis",
+}
+
+// extensions returns the steps that add extensions to a version of PHP.
+func (p *php) extensions(version string) string {
+	var names, packages, others []string
+	hasPECL := older(version, upstream.PHPWithoutPECL)
+	if !hasPECL { // earlier images have it, so apps use it without saying so
+		names, packages = []string{"mbstring"}, []string{"libonig-dev"}
+	}
 	zips := p.composer != nil || p.inSource(`ZipArchive`) != ""
 	pictures := matches(`"(?:intervention/image|dompdf/dompdf|spatie/image|statamic/cms)"`,
 		p.read("composer.lock")+p.read("composer.json")) ||
@@ -156,22 +168,71 @@ func (p *php) extensions() string {
 			names, packages = append(names, name), append(packages, phpExtensions[name])
 		}
 	}
-	for _, name := range []string{"apcu", "imagick", "mongodb", "redis"} {
+	for _, name := range sorted(piePackages) {
 		if p.wanted("ext-"+name) != nil || p.bundleWants("ext-"+name) || name == "redis" && p.resource("redis") != nil {
-			pecl, packages = append(pecl, name), append(packages, when(name == "imagick", "libmagickwand-dev"))
+			others = append(others, name)
+			packages = append(packages, when(name == "imagick", "libmagickwand-dev"), when(!hasPECL, "libtool unzip"))
 		}
 	}
 	configure := when(slices.Contains(names, "gd"), "docker-php-ext-configure gd --with-freetype --with-jpeg --with-webp && ")
 	return apt(append(packages, when(p.composer != nil, "git unzip"))...) +
 		when(len(names) > 0, "RUN "+configure+"docker-php-ext-install "+strings.Join(names, " ")+"\n") +
-		when(len(pecl) > 0, "RUN pecl install "+strings.Join(pecl, " ")+" && docker-php-ext-enable "+strings.Join(pecl, " ")+
-			"\n")
+		when(len(others) > 0, installExtensions(others, hasPECL))
 }
 
-// version returns the version of PHP: the oldest that the app and all its packages run on, which they were tested with.
-// Without a lock file, Composer takes the newest packages, and those want a recent one.
+// installExtensions returns the steps that build and enable extensions that do not come with PHP.
+func installExtensions(names []string, hasPECL bool) string {
+	if hasPECL {
+		return "RUN pecl install " + strings.Join(names, " ") + " && docker-php-ext-enable " + strings.Join(names, " ") + "\n"
+	}
+	steps := "COPY --from=" + upstream.PIE + " /pie /usr/local/bin/pie\n"
+	for _, name := range names {
+		steps += "RUN pie install --no-cache " + piePackages[name] + "\n"
+	}
+	return steps
+}
+
+// version returns the version of PHP that a file names, or else the likely one, as far as composer.json allows it.
 func (p *php) version() string {
-	version, from := "", "composer.json"
+	from, version := p.managedVersion("php", ".php-version")
+	if platform := find(`^(\d\.\d+)`, p.composer.peek("config", "platform", "php")); version == "" && platform != "" &&
+		!older(platform, "7.4") && p.heeds("php", platform, "composer.json") {
+		version, from = platform, "config.platform.php in composer.json"
+	}
+	if version = find(`^(\d\.\d+)`, version); version == "" {
+		version, from = p.likelyVersion()
+		version = belowBound(version, p.composer.peek("require", "php"))
+	}
+	p.decide("PHP "+version, from)
+	return version
+}
+
+// belowBound returns a version, or the last one that a range such as ">=8.1 <8.4" allows.
+func belowBound(version, allowed string) string {
+	found := compiled(`<(=?) *(\d)\.(\d+)(\.\d*[1-9])?[^|]*$`).FindStringSubmatch(allowed)
+	if found == nil {
+		return version
+	}
+	minor := number(found[3])
+	if found[4] == "" && minor > 0 { // even <=8.3 ends at 8.3.0
+		minor--
+	} else if found[4] == "" {
+		return version
+	}
+	last := fmt.Sprint(found[2], ".", minor)
+	if older(last, find(`>=? *(\d\.\d+)[^|]*$`, allowed)) {
+		return version
+	}
+	return earlier(version, last)
+}
+
+// likelyVersion returns the oldest version that the app and all its packages run on, which they were tested with.
+// Without a lock file, Composer takes the newest packages, and those want a recent one.
+func (p *php) likelyVersion() (version, from string) {
+	from, usual := "composer.json", p.usual.PHP
+	if older(p.composer.peek("require", "laravel/framework"), "13") { // their settings use what later versions deprecate
+		usual = earlier(usual, "8.4")
+	}
 	for _, allowed := range p.wanted("php") {
 		low := ""
 		for choice := range strings.SplitSeq(allowed, "|") {
@@ -194,17 +255,16 @@ func (p *php) version() string {
 		strings.HasPrefix(allowed, ">"): // its packages may not allow what it does
 		version, from = max(tried, "7.4"), by
 	case version == "" && p.composer == nil:
-		version, from = "8.4", "no composer.json"
-	case version == "", p.lock == nil && matches(`(?:\^|>=) ?8|>= ?7`, allowed) && older(version, "8.4") &&
+		version, from = usual, "no composer.json"
+	case version == "", p.lock == nil && matches(`(?:\^|>=) ?8|>= ?7`, allowed) && older(version, usual) &&
 		!older(p.composer.peek("require", "laravel/framework"), "11"):
-		version = "8.4"
+		version = usual
 	case older(version, "7.4"):
 		version = "7.4"
 	case p.lock == nil && strings.Contains(allowed, "^8") && older(version, "8.2"):
 		version = "8.2"
 	}
-	p.decide("PHP "+version, from)
-	return version
+	return version, from
 }
 
 func (p *php) image() error {
@@ -217,6 +277,7 @@ func (p *php) image() error {
 		p.decide("pages from "+p.public, p.public+"/index.php")
 		fallback = when(!p.has(p.public+"/.htaccess"), "FallbackResource /index.php\n")
 	}
+	version := p.version()
 	p.Dockerfile = fmt.Sprintf(`FROM php:%s-apache
 %sCOPY <<"EOF" /etc/apache2/sites-available/000-default.conf
 DocumentRoot %s
@@ -229,7 +290,7 @@ php_value output_buffering 4096
 </FilesMatch>
 EOF
 RUN a2enmod rewrite headers
-%s`, p.version(), p.extensions(), root, fallback, p.withoutYiiDebug()+p.build())
+%s`, version, p.extensions(version), root, fallback, p.withoutYiiDebug()+p.build())
 	p.listen(phpPort, "Apache in the image")
 	return nil
 }
@@ -245,11 +306,11 @@ func (p *php) build() string {
 	script := cmp.Or(when(root.script("build") != "", "build"), when(root.script("production") != "", "production"))
 	node, pages := "", ""
 	if script != "" && !p.hasAssets(root) {
-		p.decide("npm run "+script, "scripts."+script+" in package.json")
+		p.decide(p.scriptRunner(script), "scripts."+script+" in package.json")
 		node, pages = p.nodeBeside(true)
-		pages += "RUN npm run " + script + " && rm -rf node_modules\n"
+		pages += "RUN " + p.scriptRunner(script) + " && rm -rf node_modules\n"
 	}
-	steps := "COPY --from=composer:" + p.composerVersion() + " /usr/bin/composer /usr/local/bin/composer\n" + node +
+	steps := "COPY --from=" + p.composerImage() + " /usr/bin/composer /usr/local/bin/composer\n" + node +
 		when(symfony, "ENV APP_ENV=prod\n") +
 		"COPY . .\n" + when(p.has("artisan"),
 		"RUN mkdir -p bootstrap/cache storage/app/public storage/logs storage/framework/cache "+
@@ -317,12 +378,12 @@ func (p *php) hasAssets(root packageJSON) bool {
 	return root.uses("laravel-mix") && (built || !p.mentions(`\bmix\(|(?:js|css)/app\.(?:js|css)`, ".php"))
 }
 
-// composerVersion returns the tag of the Composer that wrote the lock file. Packages of its time read its own files.
-func (p *php) composerVersion() string {
+// composerImage returns the image of the Composer that wrote the lock file. Packages of its time read its own files.
+func (p *php) composerImage() string {
 	if len(p.lock.all("packages")) > 0 && !strings.HasPrefix(p.lock.peek("plugin-api-version"), "2") && !p.Left.IsZero() {
-		return "1"
+		return upstream.OldComposer
 	}
-	return "2"
+	return upstream.Composer
 }
 
 func (p *php) port() (int, string) { return 0, "" }

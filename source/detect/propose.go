@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"slipway/api"
+	"slipway/internal/upstream"
 	"slipway/source/gitfiles"
 )
 
@@ -131,6 +132,8 @@ type Options struct {
 	LiveDecisions []Decision
 	// PortGiven means that the user has given web a port.
 	PortGiven bool
+	// LiveDockerfile is the Dockerfile that was last derived for a live app; "" if it has its own.
+	LiveDockerfile string
 	// WithoutFile means that the rack holds the manifest, so the checks must not refer to slipway.yml.
 	WithoutFile bool
 
@@ -146,6 +149,9 @@ type detector struct {
 	Options
 	Proposal
 
+	// usual are the versions for a source that names none, and unheeded the comments about those that are not followed.
+	usual    upstream.Versions
+	unheeded []string
 	// own is the app's own Dockerfile; nil if it has none.
 	own *ownImage
 	// keepOwn says that it is used even if it is not for production, and passOver why it is not used in any case.
@@ -212,7 +218,7 @@ func newDetector(files fs.FS, o Options) *detector {
 		directory: directory{files: files, texts: map[string]string{}, codes: map[string]string{}},
 		Options:   o, web: Service{Name: "web"},
 		ignore: []string{".git", ".env", ".env.*", "*.log"}, env: map[string]variable{}, uses: map[string]*use{},
-		workdir: "/app", origin: ".",
+		workdir: "/app", origin: ".", usual: defaultVersions(o.LiveDockerfile),
 	}
 	if l.Git == nil {
 		l.Git = gitfiles.FromRules(l.read)
@@ -475,6 +481,7 @@ func (l *detector) finish() {
 	l.checkMongoDB()
 	l.finishVariables()
 	l.finishIgnore()
+	l.recordVersions()
 }
 
 func (l *detector) decide(what, from string) {

@@ -6,6 +6,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"slipway/internal/upstream"
 )
 
 // requirements are the packages of an app in Python, and how they are installed.
@@ -92,9 +94,6 @@ func (l *detector) readList(r *requirements, name string, depth int) {
 	}
 }
 
-// pythonDefault is the minor version for an app that asks for none.
-const pythonDefault = 13
-
 // pythonLimits are packages whose versions before some release do not run on the newest Python, or are not built for
 // it.
 var pythonLimits = []struct {
@@ -115,6 +114,12 @@ var pythonLimits = []struct {
 	{"aiohttp", "3.9", 10},
 	{"pillow", "8", 8}, {"pillow", "9.3", 9}, {"pillow", "10.1", 11}, {"pillow", "10.4", 12}, {"cffi", "1.15", 9},
 	{"cffi", "1.17", 11},
+	{"django", "5.2.8", 13}, {"fastapi", "0.119", 13}, {"pydantic", "2.12", 13}, {"sqlalchemy", "2.0.41", 13},
+	{"pyyaml", "6.0.3", 13}, {"psycopg2-binary", "2.9.11", 13}, {"psycopg2", "2.9.11", 13}, {"psycopg", "3.2.10", 13},
+	{"psycopg-binary", "3.2.10", 13}, {"asyncpg", "0.31", 13}, {"greenlet", "3.2.4", 13}, {"numpy", "2.3.2", 13},
+	{"pandas", "2.3.3", 13}, {"scikit-learn", "1.7.2", 13}, {"scipy", "1.16.1", 13}, {"lxml", "6.0.1", 13},
+	{"matplotlib", "3.10.5", 13}, {"aiohttp", "3.13", 13}, {"pillow", "11.3", 13}, {"cffi", "2", 13},
+	{"uvloop", "0.22", 13}, {"httptools", "0.7", 13}, {"streamlit", "1.52", 13}, {"torch", "2.9", 13},
 }
 
 // pythonFloors are packages that need a version of Python since some release.
@@ -128,12 +133,13 @@ var pythonFloors = []struct {
 
 // pythonVersion returns the version that a file names, or the newest that the app and its packages allow.
 func (l *detector) pythonVersion(r *requirements) string {
-	from, line := l.pinned("python", ".python-version", "runtime.txt")
-	if version := find(`(3\.\d+)`, line); version != "" {
+	from, line := l.pinnedVersion("python", ".python-version", "runtime.txt")
+	if version := find(`(3\.\d+)|^(?:python-)?(2\.7)`, line); version != "" &&
+		(version[0] == '3' || l.heeds("python", version, from)) {
 		l.decide("Python "+version, from)
 		return version
 	}
-	minor, from := pythonDefault, "no .python-version"
+	minor, from := number(strings.TrimPrefix(l.usual.Python, "3.")), "no .python-version"
 	if tried, by := l.tried("python"); strings.HasPrefix(tried, "3.") && !older(tried, "3.7") {
 		minor, from = number(tried[2:]), by
 	}
@@ -177,7 +183,7 @@ func (l *detector) pythonVersion(r *requirements) string {
 // tag returns that of the base image. Debian 13 refuses libraries with an executable stack, as old ctranslate2 has.
 func (r *requirements) tag(version, text string) string {
 	return version + when(!r.compiles(version, text), "-slim") +
-		when(older(find(`==(.*)`, r.packages["ctranslate2"]), "4.6"), "-bookworm")
+		when(older(find(`==(.*)`, r.packages["ctranslate2"]), "4.6"), "-"+upstream.OldDebian)
 }
 
 // compiles reports whether pip may have to build a package. The full image has the compilers and libraries for that.

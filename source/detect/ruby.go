@@ -30,6 +30,9 @@ func openRuby(l *detector) (stack, error) {
 			skip = only || skip && !strings.HasPrefix(line, "end")
 		}
 	}
+	if from, line := l.first(".ruby-version"); l.own == nil && matches(`^(?:jruby|truffleruby)`, line) {
+		return nil, l.notKnown("%s asks for %s, and slipway init knows only the standard Ruby", from, line)
+	}
 	if command, _ := l.webCommand(); !r.isRails && !l.has("config.ru") && command == "" && r.classic() == "" {
 		return nil, l.notKnown("this source in Ruby has neither Rails nor a config.ru")
 	}
@@ -97,7 +100,7 @@ var rubyLimits = []struct{ gem, before, ruby string }{
 
 // rubyVersion returns the tag of the image. Bundler insists on the very version that a Gemfile names.
 func (l *detector) rubyVersion(usual string) string {
-	from, line := l.pinned("ruby", ".ruby-version")
+	from, line := l.pinnedVersion("ruby", ".ruby-version")
 	gemfile := l.code("Gemfile")
 	version := find(`(\d+\.\d+)`, line)
 	switch exact := find(`(?m)^\s*ruby[ (]+["'](\d+\.\d+\.\d+)["']`, gemfile); {
@@ -110,23 +113,43 @@ func (l *detector) rubyVersion(usual string) string {
 			"Gemfile"
 	}
 	if version == "" {
-		version, from = usual, "no .ruby-version, and no version in Gemfile"
-		if tried, by := l.tried("ruby"); strings.Contains(tried, ".") {
-			version, from = tried, by
-		}
-		for _, c := range [][2]string{{"7.1", "3.2"}, {"6.1", "2.7"}, {"5", "2.3"}} {
-			if older(l.locked("railties"), c[0]) {
-				version, from = c[1], "Rails "+l.locked("railties")+" in Gemfile.lock"
-			}
-		}
-		for _, c := range rubyLimits {
-			if has := l.locked(c.gem); older(has, c.before) && older(c.ruby, version) {
-				version, from = c.ruby, c.gem+" "+has+" in Gemfile.lock"
+		version, from = l.likelyRuby(usual)
+		if allowed := rubyRangeOf(gemfile); allowed != nil {
+			if tag := allowed.nearest(version); tag != "" && (tag != version || version == usual) {
+				version, from = tag, "the range in Gemfile"
 			}
 		}
 	}
 	l.decide("Ruby "+version, from)
 	return version
+}
+
+// likelyRuby returns the series for an app that names none: the newest that its gems run on.
+func (l *detector) likelyRuby(usual string) (version, from string) {
+	version, from = usual, "no .ruby-version, and no version in Gemfile"
+	const beforeBundler4 = "3.4"
+	if bundler := find(`BUNDLED WITH\s+(\S+)`, l.read("Gemfile.lock")); older(bundler, "4") &&
+		older(beforeBundler4, version) {
+		version, from = beforeBundler4, "Bundler "+bundler+" in Gemfile.lock"
+	}
+	if rails := find(`gem ["']rails["'], *["'][~>= ]*(\d[\d.]*)`, l.code("Gemfile")); older(rails, "8.1") &&
+		!l.has("Gemfile.lock") && older(beforeBundler4, version) {
+		version, from = beforeBundler4, "Rails "+rails+" in Gemfile"
+	}
+	if tried, by := l.tried("ruby"); strings.Contains(tried, ".") {
+		version, from = tried, by
+	}
+	for _, c := range [][2]string{{"7.1", "3.2"}, {"6.1", "2.7"}, {"5", "2.3"}} {
+		if older(l.locked("railties"), c[0]) {
+			version, from = c[1], "Rails "+l.locked("railties")+" in Gemfile.lock"
+		}
+	}
+	for _, c := range rubyLimits {
+		if has := l.locked(c.gem); older(has, c.before) && older(c.ruby, version) {
+			version, from = c.ruby, c.gem+" "+has+" in Gemfile.lock"
+		}
+	}
+	return version, from
 }
 
 // bundle returns the steps that install the gems and copy the source. Gems in directories of the app need that first.
@@ -143,7 +166,7 @@ func (l *detector) bundle() string {
 }
 
 func (r *ruby) image() error {
-	version := r.rubyVersion("3.4")
+	version := r.rubyVersion(r.usual.Ruby)
 	r.ignore = append(r.ignore, "log/*", "tmp/*", "storage/*", "node_modules", "public/assets", "config/*.key",
 		"config/credentials/*.key")
 	tools := apt("build-essential git libyaml-dev pkg-config", when(r.uses("pg", "sequel_pg"), "libpq-dev"),

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"slipway/api"
+	"slipway/internal/upstream"
 )
 
 const rustPort = 8080
@@ -102,36 +103,44 @@ func (r *rust) needs() {
 func (r *rust) image() error {
 	version, from := find(`(?m)^(?:channel\s*=\s*")?(1\.\d+)`, r.code("rust-toolchain.toml", "rust-toolchain")),
 		"rust-toolchain.toml"
+	if r.which("rust-toolchain*") == "" {
+		from, version = r.managedVersion("rust")
+		version = find(`^(1\.\d+)`, version)
+	}
 	if version == "" || older(version, "1.70") { // rustup fetches another
-		version, from = "1", "Cargo.toml"
+		version, from = upstream.Rust, "Cargo.toml"
 	}
 	tool, migrations := r.migrateWithTool(path.Join(r.dir, "Cargo.toml"))
+	tag, debian := cmp.Or(when(tool != "", upstream.Rust), version), r.usual.Debian
+	if tag != upstream.Rust && older(tag, upstream.RustAfterOldDebian) {
+		debian = upstream.OldDebian
+	}
 	name := r.binary()
 	r.decide("Rust "+version, from)
 	r.decide("the program "+name, path.Join(r.dir, "Cargo.toml"))
 	r.ignore = append(r.ignore, "target")
 	packages, checks := r.checkQueries()
 	diesel := r.uses("diesel")
-	r.Dockerfile = fmt.Sprintf(`FROM rust:%s-bookworm AS build
+	r.Dockerfile = fmt.Sprintf(`FROM rust:%s-%[10]s AS build
 WORKDIR /src
 %[9]sCOPY . .
 RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/src/target \
     %[2]scargo build --release %s--bin %s && mkdir -p /out && cp target/release/%[4]s /out
 
-FROM debian:bookworm-slim
+FROM debian:%[10]s-slim
 %[5]sWORKDIR /app
 COPY --from=build /out target/release
 %s%sENV PATH=/app/target/release:$PATH%s
 USER 1000
 CMD ["%[4]s"]
-`, cmp.Or(when(tool != "", "1"), version), r.updateTime(version)+checks, when(r.dir != ".", "--package "+r.crate.peek("package", "name")+" "), name,
+`, tag, r.updateTime(version)+checks, when(r.dir != ".", "--package "+r.crate.peek("package", "name")+" "), name,
 		apt("ca-certificates libssl3", when(diesel && r.databaseIs("postgres"), "libpq5"),
 			when(diesel && r.databaseIs("mysql"), "libmariadb3"), when(r.sqlite, "libsqlite3-0")),
 		r.filesToRead(".rs")+migrations+
 			when((r.uses("dotenv") || r.uses("dotenvy")) && len(r.dotenv) == 0, "RUN touch .env\n")+
 			r.emptySQLite()+writable,
 		r.ownVolumes("1000"), when(r.uses("rocket"), fmt.Sprint(" ROCKET_ADDRESS=0.0.0.0 ROCKET_PORT=", rustPort)),
-		packages+tool)
+		packages+tool, debian)
 	if !slices.ContainsFunc(rustServers, r.uses) && !r.mentions(`TcpListener|HttpServer|::serve\(`, ".rs") {
 		r.check("no file starts a server, so web has no port: set one in slipway.yml, if it answers requests")
 		return nil
@@ -150,7 +159,7 @@ func (r *rust) emptySQLite() string {
 // have the crate time, and its versions of that age no longer compile.
 func (r *rust) updateTime(version string) string {
 	locked := find(`name = "time"\nversion = "(0\.3\.\d+)"`, r.read("Cargo.lock"))
-	if version != "1" || !older(locked, "0.3.35") || r.which("rust-toolchain*") != "" {
+	if version != upstream.Rust || !older(locked, "0.3.35") || r.which("rust-toolchain*") != "" {
 		return ""
 	}
 	r.decide("a newer crate time", "Cargo.lock has "+locked)

@@ -4,10 +4,9 @@ import (
 	"cmp"
 	"path"
 	"strings"
-)
 
-// hugoFirst is the first version of Hugo that its makers have an image of.
-const hugoFirst = "0.137"
+	"slipway/internal/upstream"
+)
 
 func openHugo(l *detector) (stack, error) {
 	const endings = ".[tyj][oams]*[ln]"
@@ -38,7 +37,7 @@ func (l *detector) hugo(config string) string {
 		root.at("devDependencies") != nil {
 		steps += "RUN " + l.installerOf(root).line() + "\nENV PATH=/site/node_modules/.bin:$PATH\n"
 	}
-	return "FROM ghcr.io/gohugoio/hugo:" + l.hugoVersion() + ` AS base
+	return "FROM " + upstream.Hugo + ":" + l.hugoVersion() + ` AS base
 USER root
 ENTRYPOINT []
 WORKDIR /site
@@ -64,17 +63,17 @@ func (l *detector) hugoVersion() string {
 	}
 	switch version = find(`(0\.\d+\.\d+)`, version); {
 	case version == "" && !l.Left.IsZero(): // each year, Hugo removes what themes have used
-		from, version = "the last commit is of "+l.Left.Format("January 2006"), hugoFirst+".1"
-		for _, release := range [][2]string{{"2025-02", "0.145.0"}, {"2025-06", "0.147.9"}, {"2025-11", "0.152.2"}} {
-			version = cmp.Or(when(l.Left.Format("2006-01") >= release[0], release[1]), version)
+		from, version = "the last commit is of "+l.Left.Format("January 2006"), upstream.HugoFirstImage+".1"
+		for _, release := range upstream.HugoReleases {
+			version = cmp.Or(when(l.Left.Format("2006-01") >= release.Month, release.Version), version)
 		}
 	case version == "":
 		l.decide("the newest Hugo", "no HUGO_VERSION in netlify.toml or a workflow")
 		return "latest"
-	case older(version, hugoFirst):
+	case older(version, upstream.HugoFirstImage):
 		l.check("%s names Hugo %s, of which there is no image: if the build fails with %s, update the site", from, version,
-			hugoFirst)
-		version = hugoFirst + ".1"
+			upstream.HugoFirstImage)
+		version = upstream.HugoFirstImage + ".1"
 	}
 	l.decide("Hugo "+version, from)
 	return "v" + version
@@ -93,7 +92,7 @@ func openJekyll(l *detector) (stack, error) {
 		if gemfile != "" {
 			install = l.bundle()
 		}
-		return "FROM ruby:" + l.rubyVersion("3.3") + " AS build\nWORKDIR /site\n" + install +
+		return "FROM ruby:" + l.rubyVersion(l.usual.SiteRuby) + " AS build\nWORKDIR /site\n" + install +
 			"RUN JEKYLL_ENV=production PAGES_REPO_NWO=site/site bundle exec jekyll build --baseurl '' --destination /pages\n\n" +
 			l.nginx("--from=build /pages", "", false)
 	}}, nil

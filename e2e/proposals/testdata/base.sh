@@ -5,7 +5,7 @@ set -eu
 
 work=$1 root=$1/root
 packages="base-files bash dash coreutils grep sed mawk findutils tar gzip libc-bin util-linux login passwd
-	debianutils hostname perl-base diffutils media-types libstdc++6 nginx-light python3-pip python3-flask gunicorn"
+	debianutils hostname perl-base diffutils media-types libstdc++6 libatomic1 nginx-light python3-pip python3-flask gunicorn"
 [ "${2-}" != all ] || packages="$packages perl unzip python3-django python3-fastapi uvicorn python3-poetry
 	ruby-bundler rails ruby-sinatra puma ruby-sqlite3 ruby-pg ruby-sidekiq
 	apache2 libapache2-mod-php php-cli php-sqlite3 composer
@@ -57,7 +57,7 @@ mkdir -p etc/nginx/conf.d var/log/nginx var/lib/nginx
 
 # Node and its npm, of the version that apps get.
 case $(uname -m) in aarch64) arch=arm64 ;; *) arch=x64 ;; esac
-(cd "$work" && npm pack --silent "node-linux-$arch@24.9.0" npm@11.6.0 >/dev/null)
+(cd "$work" && npm pack --silent "node-linux-$arch@26.15.1" npm@11.21.3 >/dev/null)
 tar -C usr/local -xzf "$work"/node-linux-*.tgz --strip-components 1 package/bin
 mkdir -p usr/local/lib/node_modules/npm
 tar -C usr/local/lib/node_modules/npm -xzf "$work"/npm-*.tgz --strip-components 1
