@@ -26,7 +26,7 @@ endif
 NODE = containerd runc nft ip busybox tini-static curl jq
 
 .PHONY: up down cluster cluster-down test ci long lint bench peers build cli deb release reproducible audit generate
-.PHONY: reference site fmt clean help node
+.PHONY: versions reference site fmt clean help node
 
 ## up: start a rack and deploy examples/hello; DOMAIN=apps.example.com opens it to the world
 ifeq ($(OS),Windows_NT)
@@ -125,6 +125,10 @@ reproducible:
 audit: VULNDB = https://vuln.go.dev
 audit:
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0 -db '$(VULNDB)' ./cmd/... ./api/... ./manifest/...
+
+## versions: compare the default images with Docker's list; LIBRARY=official-images/library
+versions:
+	$(GO) run ./internal/upstream/check '$(LIBRARY)'
 
 ## generate: the wire, from the .proto files
 generate:

@@ -1,4 +1,5 @@
-# Runs the contract test on the published image of each type of resource. All other tests use images made from packages.
+# Checks that the default images are current, and runs the contract test on the published image of each type of resource.
+# All other tests use images made from packages.
 name: official images
 on:
   schedule:
@@ -7,6 +8,25 @@ on:
 permissions:
   contents: read
 jobs:
+  versions:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/checkout@v7
+        with:
+          repository: docker-library/official-images
+          path: bin/official-images
+          sparse-checkout: library
+          persist-credentials: false
+      - uses: actions/setup-go@v7
+        with:
+          go-version-file: go.mod
+          cache: false
+      - name: Compare the defaults with Docker's list
+        run: go run ./internal/upstream/check bin/official-images/library
   contract:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
@@ -16,8 +36,8 @@ jobs:
         # A type alone means its default image.
         images:
           - postgres
-          - postgres=postgres:18
-          - postgres=postgres:17-alpine
+          - postgres=postgres:17
+          - postgres=postgres:18-alpine
           - postgis
           - mysql
           - mariadb
@@ -26,10 +46,10 @@ jobs:
           - mongodb
           - memcached
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         with:
           go-version-file: go.mod
           cache: false
