@@ -109,7 +109,7 @@ func firstApp(r *Reader, p *Page) {
 	builds, err := r.rack.Builds(r.t.Context(), "shop")
 	r.check(err)
 	image := builds[0].Images["web"]
-	r.rack.Retag(image.Repository+"@"+image.Digest, "nginx:1.29")
+	r.rack.Retag(image.Repository+"@"+image.Digest, "nginx:1.30")
 	r.has(r.visit(p.Through("--image")), "open")
 
 	r.has(r.Type(p.Mentioned("slipway console")), "https://")

@@ -122,7 +122,7 @@ func askNewImage(l *call) (*form, error) {
 		Help: "The port that the image listens on. Enter 0 if it does not serve requests."}
 	return l.newAppForm(&form{
 		Title: "New app from an image", Command: "slipway deploy --image IMAGE --port PORT -a NAME",
-		Fields: []field{{Name: "image", Label: "Image", Required: true, Hint: "nginx:1.29"}, port, databaseField(),
+		Fields: []field{{Name: "image", Label: "Image", Required: true, Hint: "nginx:1.30"}, port, databaseField(),
 			variablesField},
 		do: func() (outcome, error) {
 			changes, err := l.firstChanges()

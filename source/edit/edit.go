@@ -58,7 +58,7 @@ func Check(c api.ManifestChange) error {
 		}
 	case api.SetImage:
 		if c.Image == "" {
-			return api.Errorf(api.CodeInvalid, "no image is named; write one such as nginx:1.29")
+			return api.Errorf(api.CodeInvalid, "no image is named; write one such as nginx:1.30")
 		}
 	case api.AddVariables, api.SetText:
 	default:

@@ -32,7 +32,7 @@ func (s CLI) imagesCommand() *cobra.Command {
 		Long: "List the images in the rack that are shared by all apps. Builds (FROM) and\n" +
 			"services (`image`) look here before they try any other registry, so these\n" +
 			"images work without internet access.",
-		Example: "  slipway rack images\n  slipway rack images push golang:1.26",
+		Example: "  slipway rack images\n  slipway rack images push golang:1.27",
 	})
 	name := ""
 	push := s.NewCommand(shell.Command{
@@ -44,7 +44,7 @@ func (s CLI) imagesCommand() *cobra.Command {
 			"Podman has on this machine.\n\n" +
 			"An existing image with the same name is replaced. Running processes are not\n" +
 			"affected.",
-		Example: "  slipway rack images push golang:1.26\n  slipway rack images push base.tar --name shop-base:2\n" +
+		Example: "  slipway rack images push golang:1.27\n  slipway rack images push base.tar --name shop-base:2\n" +
 			"  slipway rack images push - < node.tar",
 		Run: func(ctx context.Context, args []string) error { return s.pushImage(ctx, args[0], name) },
 	})
