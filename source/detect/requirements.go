@@ -143,6 +143,9 @@ func (l *detector) pythonVersion(r *requirements) string {
 	if tried, by := l.tried("python"); strings.HasPrefix(tried, "3.") && !older(tried, "3.7") {
 		minor, from = number(tried[2:]), by
 	}
+	for ; minor > 13 && lacksWheel(l.read(r.file), minor) != ""; minor-- { // pythonLimits cover the earlier ones
+		from = fmt.Sprintf("%s in %s is not built for 3.%d", lacksWheel(l.read(r.file), minor), r.file, minor)
+	}
 	for _, c := range pythonLimits {
 		if has := find(`(?:==|~=|\^|<=?)(\d[\d.]*)`, r.packages[c.name]); older(has, c.before) && c.minor < minor {
 			minor, from = c.minor, c.name+" "+has+" in "+r.file
@@ -178,6 +181,16 @@ func (l *detector) pythonVersion(r *requirements) string {
 	}
 	l.decide(fmt.Sprint("Python 3.", minor), from)
 	return fmt.Sprint("3.", minor)
+}
+
+// lacksWheel returns a package in a lock file of uv or Poetry that is compiled only for other versions of Python, or "".
+func lacksWheel(lock string, minor int) string {
+	for entry := range strings.SplitSeq(lock, "[[package]]") {
+		if matches(`-cp3\d+-cp3\d+-manylinux`, entry) && !matches(fmt.Sprint(`-abi3-|-none-any|-cp3`, minor, `-`), entry) {
+			return find(`(?m)^name = "(.+)"`, entry)
+		}
+	}
+	return ""
 }
 
 // tag returns that of the base image. Debian 13 refuses libraries with an executable stack, as old ctranslate2 has.

@@ -146,6 +146,8 @@ func TestWrittenVersionsWin(t *testing.T) {
 	ruby := func(line string) string { return `config.ru run App` + "\n" + `Gemfile gem 'puma'\nruby ` + line }
 	php := func(members string) string { return "index.php <?php\ncomposer.json {" + members + "}" }
 	gradle := func(line string) string { return strings.TrimSpace(gradleSource) + `\n` + line + "\n" }
+	const uvLock = pythonSource + `pyproject.toml [project]\ndependencies = ["flask"]` + "\n" +
+		`uv.lock [[package]]\nname = "core"\n`
 	const assets = `package.json {"scripts": {"build": "tsc"}, "devDependencies": {"typescript": "5"}`
 	for source, wants := range map[string][]string{
 		nodeSource:                        {"node:26-slim"},
@@ -189,6 +191,9 @@ func TestWrittenVersionsWin(t *testing.T) {
 		pythonSource + `mise.toml [tools]\npython = ["3.12"]`:                           {"python:3.12-slim"},
 		pythonSource + "requirements.txt flask\\npydantic==2.11.7":                      {"python:3.13-slim"},
 		"pelicanconf.py A = 1\n.python-version 3.12":                                    {"python:3.12 "},
+
+		uvLock + "core-1-cp313-cp313-manylinux.whl":                              {"python:3.13-slim"},
+		uvLock + "core-1-cp313-cp313-manylinux.whl core-1-cp314-cp314-manylinux": {"python:3.14-slim"},
 
 		ruby(`'>= 2.7', '<= 3.2.9'`):          {"ruby:3.1-slim"}, // ruby:3.2 is past 3.2.9
 		ruby(`">= 2.7.0", "< 3.3.0"`):         {"ruby:3.2-slim"},
