@@ -183,7 +183,7 @@ func (l *detector) pythonVersion(r *requirements) string {
 	return fmt.Sprint("3.", minor)
 }
 
-// lacksWheel returns a package in a lock file of uv or Poetry that is compiled only for other versions of Python, or "".
+// lacksWheel returns a package in the lock file of uv or Poetry that is compiled only for other Pythons, or "".
 func lacksWheel(lock string, minor int) string {
 	for entry := range strings.SplitSeq(lock, "[[package]]") {
 		if matches(`-cp3\d+-cp3\d+-manylinux`, entry) && !matches(fmt.Sprint(`-abi3-|-none-any|-cp3`, minor, `-`), entry) {

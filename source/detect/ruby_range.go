@@ -63,7 +63,8 @@ func (r rubyRange) nearest(series string) (tag string) {
 		}
 	}
 	for _, b := range r {
-		if exact := withPatch(b.version); r.allows(exact) && (tag == "" || b.operator == "<=" && strings.Count(tag, ".") > 1) {
+		exact := withPatch(b.version)
+		if r.allows(exact) && (tag == "" || b.operator == "<=" && strings.Count(tag, ".") > 1) {
 			tag = exact
 		}
 	}

@@ -176,10 +176,11 @@ func TestWrittenVersionsWin(t *testing.T) {
 
 		engine("packageManager", `[{"name": "npm"}, {"name": "pnpm"}]`) + "pnpm-lock.yaml a: b": {"pnpm@10 "},
 		nodeWith(`"engines": {"pnpm": "9.x"}`) + "pnpm-lock.yaml lockfileVersion: '9.0'":        {"pnpm@9 "},
-		nodeWith(`"volta": {"node": "20.1.0", "yarn": "1.22.19"}`) + "yarn.lock a":              {"node:20-", "yarn@1.22.19 "},
-		nodeWith(`"volta": {"yarn": "1.22.19"}`) + `yarn.lock __metadata:\n  version: 8`:        {"cli-dist@4 "},
-		nodeWith(`"packageManager": "pnpm@11.5.0"`) + ".nvmrc 20":                               {"node:22-slim"},
-		nodeSource + "bun.lock {}\n.bun-version 1.2.5":                                          {"bun@1.2.5 "},
+
+		nodeWith(`"volta": {"node": "20.1.0", "yarn": "1.22.19"}`) + "yarn.lock a":       {"node:20-", "yarn@1.22.19 "},
+		nodeWith(`"volta": {"yarn": "1.22.19"}`) + `yarn.lock __metadata:\n  version: 8`: {"cli-dist@4 "},
+		nodeWith(`"packageManager": "pnpm@11.5.0"`) + ".nvmrc 20":                        {"node:22-slim"},
+		nodeSource + "bun.lock {}\n.bun-version 1.2.5":                                   {"bun@1.2.5 "},
 
 		pythonSource + assets + "}":            {"node:26-slim /usr/lib/*-linux-*/libatomic.so.1.* ", "RUN ldconfig && "},
 		pythonSource + assets + "}\n.nvmrc 24": {"--from=node:24-slim", "!libatomic"},
@@ -212,7 +213,8 @@ func TestWrittenVersionsWin(t *testing.T) {
 		php(`"require": {"php": "^8.6", "ext-redis": "*"}`): {
 			"php:8.6-apache", "pie install --no-cache phpredis/phpredis", "ext-install mbstring", "unzip", "!pecl",
 		},
-		php(`"require": {"php": "^8.5", "ext-redis": "*"}`):             {"php:8.5-apache", "pecl install redis", "!mbstring"},
+		php(`"require": {"php": "^8.5", "ext-redis": "*"}`): {"php:8.5-apache", "pecl install redis", "!mbstring"},
+
 		php(`"require": {"php": ">=8.1 <8.4"}`):                         {"php:8.3-apache"},
 		php(`"require": {"php": ">=7.4 <8.0 || >=8.1"}`):                {"php:8.5-apache"},
 		php(`"config": {"platform": {"php": "8.2.10"}}`):                {"php:8.2-apache"},
@@ -223,8 +225,9 @@ func TestWrittenVersionsWin(t *testing.T) {
 		goSource + `go.mod module a\ngo 1.25` + "\n.tool-versions golang 1.26.3": {"golang:1.26 "},
 		goSource + `go.mod module a\ngo 1.26` + "\n.go-version 1.24":             {"golang:1.26 "},
 
-		rustSource + "rust-toolchain 1.80.1":                                     {"rust:1.80-bookworm", "debian:bookworm-slim"},
-		rustSource + ".tool-versions rust 1.95.0":                                {"rust:1.95-trixie", "debian:trixie-slim"},
+		rustSource + "rust-toolchain 1.80.1":      {"rust:1.80-bookworm", "debian:bookworm-slim"},
+		rustSource + ".tool-versions rust 1.95.0": {"rust:1.95-trixie", "debian:trixie-slim"},
+
 		elixirSource + `mise.toml [tools]\nelixir = {version = "1.19.2-otp-28"}`: {"elixir:1.19 "},
 
 		elixirSource + `assets/package.json {"dependencies": {"a": "1"}}` + "\n.nvmrc 22": {"--from=node:22-slim"},
@@ -235,13 +238,14 @@ func TestWrittenVersionsWin(t *testing.T) {
 		gradle("JavaLanguageVersion.of(25)") + wrapper + "8.14-bin.zip":        {"gradle:9-jdk25 "},
 		gradle("JavaLanguageVersion.of(25)") + wrapperFiles + wrapper + "8.14": {"gradle:9-jdk25 ", "!gradlew"},
 		gradle("JavaLanguageVersion.of(25)") + wrapperFiles + wrapper + "9.2":  {"eclipse-temurin:25-jdk ", "gradlew"},
-		gradle("sourceCompatibility = 11") + wrapper + "9.2":                   {"gradle:9.2-jdk17 ", "eclipse-temurin:11-jre"},
-		gradleSource + wrapper + "8.14":                                        {"gradle:8.14-jdk21 "},
-		gradleSource + wrapper + "7.6":                                         {"gradle:7.6-jdk17 "},
-		gradle("compileOnly 'org.projectlombok:lombok'"):                       {"eclipse-temurin:21-jre"},
-		strings.TrimSpace(mavenSource) + "<jdk.version>21</jdk.version>":       {"eclipse-temurin:21-jre"},
-		mavenSource + ".sdkmanrc java=17.0.9-tem":                              {"eclipse-temurin:17-jre"},
-		mavenSource + ".tool-versions java temurin-21.0.2+13":                  {"eclipse-temurin:21-jre"},
+
+		gradle("sourceCompatibility = 11") + wrapper + "9.2":             {"gradle:9.2-jdk17 ", "eclipse-temurin:11-jre"},
+		gradleSource + wrapper + "8.14":                                  {"gradle:8.14-jdk21 "},
+		gradleSource + wrapper + "7.6":                                   {"gradle:7.6-jdk17 "},
+		gradle("compileOnly 'org.projectlombok:lombok'"):                 {"eclipse-temurin:21-jre"},
+		strings.TrimSpace(mavenSource) + "<jdk.version>21</jdk.version>": {"eclipse-temurin:21-jre"},
+		mavenSource + ".sdkmanrc java=17.0.9-tem":                        {"eclipse-temurin:17-jre"},
+		mavenSource + ".tool-versions java temurin-21.0.2+13":            {"eclipse-temurin:21-jre"},
 	} {
 		dockerfile := heldDockerfile(t, source, "").Dockerfile
 		for _, want := range wants {

@@ -67,7 +67,9 @@ func newestSeries(listed repository, like string) string {
 	if slices.Contains(tags, like) {
 		return like
 	}
-	versions := slices.DeleteFunc(slices.Clone(tags), func(tag string) bool { return strings.Trim(tag, "0123456789.") != "" })
+	versions := slices.DeleteFunc(slices.Clone(tags), func(tag string) bool {
+		return strings.Trim(tag, "0123456789.") != ""
+	})
 	same := slices.DeleteFunc(slices.Clone(versions), func(tag string) bool {
 		return strings.Count(tag, ".") != strings.Count(like, ".")
 	})
