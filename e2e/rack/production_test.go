@@ -33,6 +33,10 @@ CMD ["httpd", "-f", "-p", "3000", "-h", "/w"]
 	contains(t, "resources info", r.Must("resources", "info", "database", "-a", app),
 		"running, hidden by DATABASE_URL", string(before.Process))
 	contains(t, "the database", r.In("SELECT 6*7;\n").Must("resources", "console", "database", "-a", app), "42")
+	out, code := r.In("SELECT 1/0;\nSELECT 6*7;\n").Slipway("resources", "console", "database", "-a", app)
+	if code != 1 || strings.Contains(out, "42") {
+		t.Errorf("after an error, the console goes on or exits with %d: %s", code, out)
+	}
 	r.Must("apps", "delete", app, "--yes")
 }
 

@@ -89,7 +89,10 @@ services:
 		t.Errorf("the backup: %s", said)
 	}
 	r.Must("ps", "stop", busy[len(busy)-1], "-a", "bank")
-	r.In("db.accounts.drop()\n").Must("resources", "console", "db", "-a", "bank")
+	piped := r.In("db.accounts.drop()\ndb.runCommand({nonsense: 1})\nprint(6 * 7)\n")
+	if said, code := piped.Slipway("resources", "console", "db", "-a", "bank"); code != 1 || strings.Contains(said, "42\n") {
+		t.Errorf("after an error, the console goes on or exits with %d: %s", code, said)
+	}
 	r.Must("resources", "restore", "db", "--yes", "-a", "bank")
 	has("ann -5, bob 5", "ann -6, bob 6") // and no half of a transaction
 

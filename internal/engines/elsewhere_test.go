@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"slipway/e2e/need"
 )
 
 // TestElsewhere: with the variables for a resource elsewhere, the tools connect there, encrypted, and not to this machine.
@@ -18,7 +20,7 @@ func TestElsewhere(t *testing.T) {
 		export    string
 	}{
 		{"postgres", "postgres://app:secret@db.test:5432/shop?sslmode=require", "psql pg_dump",
-			"psql shop db.test:5432 require app", "pg_dump --no-owner --no-acl shop db.test:5432 require app"},
+			"psql -v ON_ERROR_STOP=1 shop db.test:5432 require app", "pg_dump --no-owner --no-acl shop db.test:5432 require app"},
 		{"mysql", "mysql://app:secret@db.test:3306/shop", "mysql mysqldump",
 			"mysql -uapp -hdb.test -P3306 --default-character-set=utf8mb4 shop :  secret", "mysqldump -uapp -hdb.test -P3306 --set-gtid-purged=OFF "},
 		{"mariadb", "mysql://app:secret@db.test:3306/shop", "mariadb mariadb-dump",
@@ -34,13 +36,18 @@ func TestElsewhere(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+		for _, tool := range []string{"awk", "basename", "grep", "sed"} { // and no real client that this machine may have
+			if err := os.Symlink(need.Path(t, tool), filepath.Join(dir, tool)); err != nil {
+				t.Fatal(err)
+			}
+		}
 		env, err := Elsewhere(c.kind, c.url)
 		if err != nil {
 			t.Fatal(err)
 		}
 		run := func(script string) string {
 			cmd := exec.Command("sh", "-c", script)
-			cmd.Env = []string{"PATH=" + dir + ":/usr/bin:/bin"}
+			cmd.Env = []string{"PATH=" + dir}
 			for name, value := range env {
 				cmd.Env = append(cmd.Env, name+"="+value)
 			}

@@ -37,6 +37,9 @@ func enterResource(c *call) error {
 	code, err := c.rack.Exec(c, c.app(),
 		client.Exec{Process: r.Process, Service: r.Client, Command: r.Console, TTY: tty, Size: c.size()},
 		client.Streams{In: in, Out: c.socket, Err: c.socket})
+	if !tty { // as in slipway resources console
+		code = min(code, 1)
+	}
 	switch {
 	case err != nil:
 		return err

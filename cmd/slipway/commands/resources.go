@@ -58,8 +58,10 @@ func (s CLI) resourcesCommand() *cobra.Command {
 		s.NewCommand(shell.Command{
 			Use: "console RESOURCE", Short: "Open a database console", Args: shell.Between(1, 1),
 			Long: "Open an interactive session with a database or cache, using its own client:\n" +
-				"psql, mysql, mongosh or redis-cli.",
-			Example: "  slipway resources console database",
+				"psql, mysql, mongosh or redis-cli.\n\n" +
+				"If you pipe in statements, the command stops at the first error and exits with 1.\n" +
+				"The statements before the error have already run.",
+			Example: "  slipway resources console database\n  slipway resources console database < fix.sql",
 			Run:     s.withResource(s.enterResource),
 		}),
 		s.addResourceCommand(), s.topResourceCommand(),
@@ -176,8 +178,12 @@ func (s CLI) enterResource(ctx context.Context, rack *client.Client, app api.App
 	}
 	c := s.Console()
 	return s.AttachStreams(ctx, c, func(ctx context.Context, streams client.Streams) (int, error) {
-		return rack.Exec(ctx, app,
+		code, err := rack.Exec(ctx, app,
 			client.Exec{Process: r.Process, Service: r.Client, Command: r.Console, TTY: c.TTY, Size: c.Size}, streams)
+		if !c.TTY { // psql has 3 for an error in its input, and the other clients have 1
+			code = min(code, 1)
+		}
+		return code, err
 	})
 }
 

@@ -23,9 +23,10 @@ func Server() string { return "ready=" + Ready + "\n" + script("mongodb_server.s
 func tools() engine.Tools {
 	ready := script("await.sh") + "await_server test -e " + Ready + "\n"
 	head := script("common.sh", "receive.sh", "mongodb.sh")
+	strict := engine.Variable("strict", script("mongodb_strict.js"))
 	return engine.Tools{
 		Ready:       ready,
-		Console:     head + "console",
+		Console:     head + strict + script("mongodb_console.sh"),
 		Connections: head + "connections",
 
 		Export:   head + "dump --db app",

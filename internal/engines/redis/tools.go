@@ -26,7 +26,7 @@ func Tools(server, client string) engine.Tools {
 	follow := script("redis_follow.sh")
 	return engine.Tools{
 		Ready:   ready,
-		Console: login + script("redis_console.sh"),
+		Console: login + engine.Variable("decode", script("redis_decode.awk")) + script("redis_console.sh"),
 		Logins:  login + script("common.sh", "redis_logins.sh"),
 
 		Export:   export,

@@ -2,7 +2,6 @@ export HOME=/tmp/slipway-home
 uri="mongodb://app:$MONGO_PASSWORD@127.0.0.1"
 login='?authSource=admin&directConnection=true'
 shell() { mongosh --quiet --norc "$uri/app$login" "$@"; }
-console() { LC_ALL=C.UTF-8 shell; }
 # theirs are the databases that do not belong to the server.
 theirs='db.getMongo().getDBNames().filter(name => !["admin", "config", "local"].includes(name))'
 others() { shell --eval "$theirs.filter(name => name != 'app').forEach(name => print(name))"; }
