@@ -4,10 +4,10 @@ package engine
 // of them exist.
 //
 // For a resource elsewhere, they run in another container with the same image and the variables of Engine.Elsewhere.
-// They use only what the official images have, also those with Alpine: a POSIX shell, awk, sed, grep, and the programs
-// of the database.
+// They use only what the official images have, also those with Alpine: a POSIX shell, awk, sed, grep, fold, and the
+// programs of the database.
 type Tools struct {
-	Console string // interactive, needs a terminal
+	Console string // interactive; without a terminal, it stops at the first error
 	Export  string // writes a dump of the app's database
 	Import  string // reads a dump of Export, and changes nothing if its end is missing
 	// CheckImport reads the same dump, loads nothing, and fails if Import is sure to refuse it. It is optional.

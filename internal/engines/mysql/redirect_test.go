@@ -16,10 +16,9 @@ func redirected(t *testing.T, dump string) string {
 	if err := os.WriteFile(filepath.Join(dir, "dump"), []byte(dump), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), "sh", "-c", `export LC_ALL=C EDITS=edits
-		found=$(tr '\0' ' ' <dump | APP=app awk "$0") || exit
-		if test -z "$found"; then cat dump; else APP=app FOUND=$found awk "$1" dump; fi`,
-		script("mysql_survey.awk"), script("mysql_redirect.awk"))
+	cmd := exec.CommandContext(t.Context(), "sh", "-c", script("pieces.sh")+`export LC_ALL=C EDITS=edits APP=app
+		FOUND=$(tr '\0' ' ' <dump | pieces | KNOWN=root@localhost awk "$0") || exit
+		pieces <dump | DEFINER=DEFINER=me FOUND=$FOUND awk "$1"`, surveyProgram(), redirectProgram())
 	cmd.Dir = dir
 	out, err := cmd.CombinedOutput()
 	if code := cmd.ProcessState.ExitCode(); code != 0 && code != 65 {
@@ -51,6 +50,14 @@ var redirections = map[string][2]string{
 		"USE app;\nINSERT INTO app.a VALUES ('shop.a\\'\x00\nUSE other;\n'),(1.5);\nINSERT INTO app.a VALUES (app.f());"},
 	"no escapes": {"SET sql_mode = 'NO_BACKSLASH_ESCAPES'; DO '\\'; USE shop;", "SET sql_mode = 'NO_BACKSLASH_ESCAPES'; DO '\\'; USE app;"},
 	"a grant":    {"USE shop; GRANT ALL ON shop.* TO a;", "USE app; GRANT ALL ON app.* TO a;"},
+
+	"a long line": {"USE shop; DO " + strings.Repeat("shop.f('shop.a'), ", 300) + "1;",
+		"USE app; DO " + strings.Repeat("app.f('shop.a'), ", 300) + "1;"},
+	"definers": {"CREATE DEFINER=`a`@`%` VIEW v AS SELECT '\nCREATE DEFINER=`a`@`%`'; CREATE DEFINER=root@localhost VIEW w;",
+		"CREATE DEFINER=me VIEW v AS SELECT '\nCREATE DEFINER=`a`@`%`'; CREATE DEFINER=root@localhost VIEW w;"},
+	"a comment before DELIMITER": {"DO 1; /* a\nb */\nDELIMITER //\nDO 2", "DO 1;\n\nDELIMITER //\nDO 2\n//\nDELIMITER ;"},
+	"settings": {"/*!1 SET @a = ', sql_log_bin=0', SESSION sql_log_bin = OFF */; SET @@GLOBAL.GTID_PURGED='a,\nb';",
+		"/*!1 SET @a = ', sql_log_bin=0', @slipway_unused = 0 */; SET @slipway_unused = 0\n;"},
 
 	"no database":        {"CREATE TABLE a (n int); SELECT 1 FROM a\nUSE INDEX (i);"},
 	"only in comments":   {"/*\nUSE shop;\n*/ -- USE shop;\n# it's\nDO \"\nUSE shop;\n\";"},
@@ -91,7 +98,9 @@ func FuzzRedirect(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, dump string) {
 		got := redirected(t, dump+"\n")
-		if !strings.HasSuffix(got, "nothing was imported") && strings.Count(got, "\n") != strings.Count(dump, "\n") {
+		added := strings.Count(got, "\n") - strings.Count(dump, "\n")
+		ended := added == 2 && strings.HasSuffix(got, "\nDELIMITER ;")
+		if !strings.HasSuffix(got, "nothing was imported") && added != 0 && !ended {
 			t.Errorf("%q has become %q", dump, got)
 		}
 	})

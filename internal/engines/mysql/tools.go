@@ -11,15 +11,18 @@ var scripts embed.FS
 
 func script(names ...string) string { return engine.Join(scripts, names...) }
 
+func surveyProgram() string   { return script("pieces.awk", "mysql_survey.awk", "mysql_adapt.awk") }
+func redirectProgram() string { return script("pieces.awk", "mysql_redirect.awk") }
+
 // tools work with the client programs of both MySQL and MariaDB.
 func (f flavour) tools() engine.Tools {
 	const marker = "marker=slipway_base_backup_marker\n"
 	login := script(string(f)+"_variables.sh", "mysql_login.sh")
 	count := login + script("mysql_count.sh")
 	ready := login + script("await.sh", "mysql_ready.sh")
-	programs := engine.Variable("survey", script("mysql_survey.awk")) +
-		engine.Variable("redirect", script("mysql_redirect.awk"))
-	load := login + programs + script("common.sh", "receive.sh", "mysql.sh", "mysql_floats.sh", "mysql_load.sh")
+	programs := engine.Variable("survey", surveyProgram()) + engine.Variable("redirect", redirectProgram())
+	load := login + programs +
+		script("common.sh", "receive.sh", "pieces.sh", "mysql.sh", "mysql_floats.sh", "mysql_load.sh")
 	rehearse := ready + script("mysql_no_events.sh") + "disposable=yes\n" + load + "replace"
 	head := login + script("common.sh", "mysql.sh")
 	dump := head + script("mysql_floats.sh")

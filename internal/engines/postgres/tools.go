@@ -11,12 +11,15 @@ var scripts embed.FS
 
 func script(names ...string) string { return engine.Join(scripts, names...) }
 
+func adaptProgram() string { return script("pieces.awk", "postgres_read.awk", "postgres_adapt.awk") }
+
 func tools() engine.Tools {
 	const alternate = "alternate=" + Alternate + "\n"
 	login := script("postgres_login.sh")
 	ready := login + script("await.sh", "postgres_ready.sh")
-	adapt := engine.Variable("adapt", script("postgres_adapt.awk"))
-	load := login + alternate + adapt + script("common.sh", "receive.sh", "postgres.sh", "postgres_load.sh")
+	adapt := engine.Variable("adapt", adaptProgram())
+	load := login + alternate + adapt +
+		script("common.sh", "receive.sh", "pieces.sh", "postgres.sh", "postgres_load.sh")
 	rehearse := ready + load + "replace"
 	enter := login + script("postgres_enter.sh")
 	head := enter + alternate + script("common.sh", "postgres.sh")

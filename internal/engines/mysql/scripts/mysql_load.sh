@@ -21,57 +21,39 @@ load() {
 pattern() { printf '%s\n' "$1" | sed 's/[][\\/.*^$]/\\&/g'; }
 replacement() { printf '%s\n' "$1" | sed 's/[\\/&]/\\&/g'; }
 
-# Views, routines, triggers and events run as their definer. Lines with data begin with other letters than theirs.
-definer='^\([CREATOPL*/! 0-9]*\(ALGORITHM=[A-Z]* \)\{0,1\}\)DEFINER='
 me=$(replacement "$(quoted "$user")@\`%\`")
 
-# adapt writes the commands of sed that make a dump of another server fit this one. What belongs to an unknown account
-# goes to the user of the resource. Elsewhere everything does: that user may create nothing for others. A dump of a
-# server with GTIDs would turn off the binary log, and set that server's history. The exports of Convox include the
-# warnings of mysqldump.
-adapt() {
-	printf '%s\n' 's/^SET @@GLOBAL.GTID_PURGED=[^;]*;//' '/^SET @@GLOBAL.GTID_PURGED=/,/;/s/.*//' \
-		'/^[[:space:]]*\(\/\*M\{0,1\}![0-9]* \)\{0,1\}[Ss][Ee][Tt] /s/\([ ,]\)\(@@[A-Za-z]*\.\)*\(@@\)*\(session  *\)*\(local  *\)*sql_log_bin *=[^,;*]*/\1@slipway_log_bin = 0/gI' \
-		's/^mysqldump: \[Warning\] Using a password .*//' 's/^mysqldump: Error: .* when trying to dump tablespaces$//'
-	to=
-	if test -z "$RESOURCE_HOST"; then
-		known=$(ask -e "SELECT CONCAT('\`', user, '\`@\`', host, '\`') FROM mysql.user") || return 1
-		pattern "$known" | while IFS= read -r account; do printf '/%s%s/b\n' "$(printf %s "$definer" | sed 's,/,\\/,')" "$account"; done
-		to="DEFINER=$me"
-	fi
-	printf 's/%s`[^`]*`\\(@`[^`]*`\\)*/\\1%s/\n' "$(printf %s "$definer" | sed 's,/,\\/,')" "$to"
-	printf 's/^ALTER DATABASE `%s` /ALTER DATABASE /\n' "$(pattern "$db")"
-}
-
-# Most dumps have none of these words where a statement can begin, and grep is much faster than the survey.
-may_name_database() {
-	grep -aqiE -e '(^|[;/$|]|![0-9]*)[[:space:]]*((use|connect)([^a-z]|$)|\\[ur])' \
-		-e '(^|/|create|replace)[[:space:]]*(database|schema)' "$f"
-}
-
-# examine sets $found if the dump is of one database and names it; see mysql_survey.awk. Some versions of awk cannot
-# pass on the byte 0, which a dump with raw binary values has.
+# examine finds what has to change in a dump of another server; see mysql_survey.awk and mysql_adapt.awk. It sets $found
+# if the dump is of one database and names it. Some versions of awk cannot pass on the byte 0.
 examine() {
-	found=
-	! may_name_database || found=$(tr '\0' ' ' <"$f" | APP=$db EDITS=$work/edits awk "$survey") || exit
-	test -z "$found" || test "$(printf 'a\0b\n' | awk '{ print substr($0, 1) }' | tr '\0' -)" = a-b ||
+	known=
+	test -n "$RESOURCE_HOST" || known=$(ask -e "SELECT CONCAT(user, '@', host) FROM mysql.user" </dev/null) ||
+		fail 'the accounts cannot be listed; nothing was changed'
+	found=$(noting tr '\0' ' ' <"$f" | pieces | APP=$db EDITS=$work/edits KNOWN=$known awk "$survey") || exit
+	all_went_well || fail 'the dump cannot be read; nothing was changed'
+	! needs_edits || test "$(printf 'a\0b\n' | pieces | awk 'NR == 1 { print substr($0, 1) }' | tr '\0' -)" = a-b ||
 		test "$(tr -cd '\0' <"$f" | wc -c)" -eq 0 ||
-		refuse 'the dump names its database and has raw binary values; dump it with --hex-blob; nothing was imported'
-	adapt >"$work/adapt" || fail 'the accounts cannot be listed; nothing was changed'
+		refuse 'the dump has raw binary values; dump it with --hex-blob; nothing was imported'
 }
+has_edit() { grep -aqE "^[0-9 ]*($1) " "$work/edits"; }
+needs_edits() { test -n "$found" || has_edit 'definer|setting|nothing|delimiter'; }
+
+# What belongs to an unknown account goes to the user of the resource. Elsewhere everything does: that user may create
+# nothing for others.
 adapted() {
-	test -n "$found" || { sed -f "$work/adapt" "$f"; return; }
-	{ APP=$(quoted "$db") EDITS=$work/edits FOUND=$found awk "$redirect" "$f" || echo >"$work/failed"; } |
-		sed -f "$work/adapt" && test ! -e "$work/failed"
+	needs_edits || { cat "$f"; return; }
+	definer="DEFINER=$(quoted "$user")@\`%\`"
+	test -z "$RESOURCE_HOST" || definer=
+	pieces <"$f" | APP=$(quoted "$db") EDITS=$work/edits FOUND=$found DEFINER=$definer awk "$redirect" && all_went_well
 }
 
 # renamed PART writes a part of a backup with the names that the app's database and its user have here.
 renamed() {
 	was=$(pattern "$(quoted "$(named database | sed 1q)")") is=$(replacement "$(quoted "$db")")
-	{ part "$1" || echo >"$work/failed"; } | sed -e '/^INSERT INTO /b' -e '/^(/b' \
+	noting part "$1" | sed -e '/^INSERT INTO /b' -e '/^(/b' \
 		-e "s/$(pattern "$(quoted "$(named user)")@\`%\`")/$me/" -e "s/^USE $was;/USE $is;/" \
 		-e "/^CREATE DATABASE /s/$was/$is/" -e "s/^ALTER DATABASE $was /ALTER DATABASE $is /" \
-		-e "/^GRANT /s/ $was\\./ $is./" -e "/^\\/\\*!50001 VIEW /s/$was\\.\\(\`[^\`]*\`\\)/$is.\\1/g" && test ! -e "$work/failed"
+		-e "/^GRANT /s/ $was\\./ $is./" -e "/^\\/\\*!50001 VIEW /s/$was\\.\\(\`[^\`]*\`\\)/$is.\\1/g" && all_went_well
 }
 
 # clear writes SQL that drops the databases and accounts of a backup.
@@ -171,8 +153,8 @@ import() {
 	examine
 	test -z "${from_empty-}" || recreate || exit 1
 	keep
-	# A file that only changes rows is one transaction.
-	test -z "${way_back-}" || first='SET autocommit = 0'
+	# A file that only changes rows is one transaction, unless its own ROLLBACK would then undo too much.
+	test -z "${way_back-}" || has_edit rollback || first='SET autocommit = 0'
 	load "$db" adapted || back
 	test -n "$RESOURCE_HOST" || { new=$(added) && printf '%s\n' "$new" |
 		sed "/^\$/d; s/\`/\`\`/g; s/[_%]/\\\\&/g; s/.*/GRANT ALL ON \`&\`.* TO $me;/" | ask; } || back

@@ -2,20 +2,21 @@
 # and the name in lower case. The 1 means that a table, column or alias has that name too. It exits with 65 if such a
 # dump cannot be loaded under another name. The variable APP of the environment is the app's database.
 #
-# Each place that may name a database is written to the file EDITS, for mysql_redirect.awk: the line and column where it
-# begins, those where the next text begins, its kind, and the name. The kinds are "statement" for one that creates or
-# drops the database, "name", and "guess" for a qualifier that is a database unless a table has the same name.
+# Each place that may have to change is written to the file EDITS, for mysql_redirect.awk: the line and column where it
+# begins, those where the next text begins, its kind, and the name of its database. The kinds are "statement" for one
+# that creates or drops the database, "name", "guess" for a qualifier that is a database unless a table has the same
+# name, and those of mysql_adapt.awk.
 #
-# A line may have many megabytes, so it is read through a small window at the column "at".
+# A line may have many megabytes. "text_line" has the part of it after the column "base", and is read at "at".
 
 BEGIN {
-	delimiter = ";"; escapes = 1; app = tolower(ENVIRON["APP"]); selected = app; edits = ENVIRON["EDITS"]
+	delimiter = ";"; escapes = next_escapes = 1; app = tolower(ENVIRON["APP"]); selected = app; edits = ENVIRON["EDITS"]
 	word = "[A-Za-z0-9_$\200-\377]+"
 	printf "" >edits
 	other["new"] = other["old"] = 1
 }
 
-function edit(line, column, kind, name) { print line, column, NR, at, kind, name >edits }
+function edit(from, column, kind, name) { print from, column, line, base + at, kind, name >edits }
 
 function count(name) {
 	if (name in databases || name ~ /^(mysql|sys|information_schema|performance_schema)$/) return
@@ -23,15 +24,16 @@ function count(name) {
 }
 
 function end_statement() {
+	end_assignment(); escapes = next_escapes
 	if (blanked != "") edit(began_line, began_column, "statement", blanked)
 	blanked = expects = first = previous = ""
-	began_line = tokens = rows = depth = table = joined = targeted = dots = sets_mode = 0
+	gap_line = began_line = tokens = rows = depth = table = joined = targeted = dots = 0
 }
 
 # database takes the name that a statement about a database expects.
 function database(name, spelled) {
 	if (expects == "create" || expects == "drop") blanked = name
-	else if (expects == "nested") obstacle[name] = "line " NR " creates or drops it inside another statement"
+	else if (expects == "nested") obstacle[name] = "line " line " creates or drops it inside another statement"
 	else edit(token_line, token_column, "name", name)
 	if (expects == "create") {
 		if (name in created && created[name] != spelled) count(spelled " again")
@@ -79,9 +81,11 @@ function unquoted(spelled,    key) {
 	if (++tokens == 1) first = key
 	if (dots || expects == "use" || substr(text_line, at, 1) == ".") {
 		if (dots || spelled !~ /^[0-9]+$/) identifier(spelled)
-	} else if (tokens == 1 && key == "DELIMITER") {
+	} else if (tokens == 1 && !compound && key == "DELIMITER") {
 		if (split(substr(text_line, at, 200), fields, /[ \t\r'"`]+/) > 1 && fields[2] != "") delimiter = fields[2]
-		at = size + 1; end_statement()
+		drop_gap(); until = "\n"; end_statement()
+	} else if (adapt_keyword(key)) {
+		return
 	} else if (tokens == 1 && !compound && key ~ /^(USE|CONNECT)$/) {
 		expects = "use"
 	} else if (key ~ /^(DATABASE|SCHEMA)$/ && previous ~ /^(CREATE|DROP|REPLACE|ALTER)$/) {
@@ -90,10 +94,11 @@ function unquoted(spelled,    key) {
 		expects = "target"; targeted = table = 1
 	} else if (key ~ /^VALUES?$/ && first ~ /^(INSERT|REPLACE)$/ && !depth && !rows && expects == "") {
 		rows = 1; table = 0; head_in = selected
-		head = began_line == NR && began_column == 1 && !qualified ? substr(text_line, 1, at - 1) : ""
+		head = began_line == line && began_column == 1 && !base && !qualified ? substr(text_line, 1, at - 1) : ""
 		skip_rows()
 	} else if (expects == "" || key !~ /^(IF|NOT|EXISTS)$/) {
-		if (key == "BEGIN" && delimiter != ";") compound = 1
+		if (delimiter != ";" && first ~ /^(CREATE|ALTER)$/ && !targeted && key ~ /^(TRIGGER|PROCEDURE|FUNCTION|EVENT|PACKAGE)$/) compound = 1
+		if (delimiter != ";" && key == "ATOMIC") compound = 1
 		if (key ~ /^(PREPARE|IMMEDIATE)$/) dynamic = 1
 		clause(key); identifier(spelled)
 	}
@@ -102,72 +107,94 @@ function unquoted(spelled,    key) {
 
 # literal takes a string, which may be SQL that the dump or one of its routines runs later.
 function literal(value,    name) {
-	if (sets_mode && toupper(value) ~ /NO_BACKSLASH_ESCAPES/) escapes = 0
 	value = tolower(value)
+	if (value !~ /\.|database|schema|exists/) return
 	while (match(value, word "`?\\.|(database|schema|exists) +`?" word)) {
 		name = substr(value, RSTART, RLENGTH); value = substr(value, RSTART + RLENGTH)
 		gsub(/^.* |[`.]/, "", name)
-		in_string[name] = "line " NR " names it in a string that may be run as SQL"
+		in_string[name] = "line " line " names it in a string that may be run as SQL"
 	}
 }
 
 # enclosed takes a part of a comment, a string or a quoted name.
 function enclosed(    window, n, sign) {
-	window = substr(text_line, at, 1024)
+	window = substr(text_line, at)
+	if (until == "\n") { at = size + 1; return }
 	if (until == "*/") {
-		n = index(window, until); at += n ? n + 1 : 1023
+		n = index(window, until); at = n ? at + n + 1 : size + whole
 		if (n) until = ""
 		return
 	}
+	if (rows && escapes && until == "'" && match(window, /^([^'\\]|\\.|'')+/)) { at += RLENGTH; return }
 	n = index(window, until); sign = escapes && until != "`" ? index(window, "\\") : 0
 	if (sign && (!n || sign < n)) n = sign
-	if ((!rows || until == "`") && length(text) < 65536) text = text (n ? substr(window, 1, n - 1) : window)
-	at += n ? n : 1024
-	if (!n) return
-	if (n == sign || substr(text_line, at, 1) == until) { text = text substr(text_line, at++, 1); return }
-	sign = until; until = previous = ""; tokens++
+	if (n != 1) {
+		if (n) window = substr(window, 1, n - 1)
+		at += length(window)
+		return add_text(window)
+	}
+	if (n == sign || substr(window, 2, 1) == until) { at += 2; return add_text(substr(window, 2, 1)) }
+	sign = until; until = previous = ""; tokens++; at++
+	add_to_assignment(sign text sign)
 	if (sign == "`" || expects != "" || sign == "\"" && (dots || substr(text_line, at, 1) == ".")) identifier(text)
 	else if (!rows) literal(text)
 }
 
-# skip_rows takes the rest of a line at once, if it has nothing but plain values and perhaps the end of their statement.
-function skip_rows(    rest, n) {
-	rest = substr(text_line, at)
-	if (escapes) gsub(/\\./, "", rest)
-	gsub(/'[^']*'/, "", rest)
-	n = index(rest, ";")
-	if (delimiter != ";" || rest ~ /['"`#\\]|--|\/\*|[A-Za-z_]\./ || n && substr(rest, n + 1) !~ /^[ \t\r]*$/) return
-	at = size + 1
-	if (n) end_statement()
+function add_text(more) { if ((!rows || until == "`") && length(text) < 65536) text = text more }
+
+# all_rows guesses where one of the last rows of a text ends, and returns that length if the guess is right. gawk tests a
+# pattern ten times faster than it finds the length of a match.
+function all_rows(window,    n, from) {
+	n = length(window); from = n > 400 ? n - 400 : 0
+	n = whole ? n - 1 : from + index(substr(window, from + 1), "),(")
+	return substr(window, 1, n) ~ /^([ ,]*\(([^'"`#;\\\/().-]|[0-9]\.|-[0-9]\.?|'([^'\\]|\\.)*')*\))+$/ ? n : 0
 }
 
-# blank takes white space, or the start of a comment. The server runs what is in a comment with a version.
-function blank(window) {
+# skip_rows takes as many plain values as it can at once: whole rows, or values of a row with their commas.
+function skip_rows(    window, n) {
+	if (delimiter != ";") return 0
+	window = substr(text_line, at)
+	if (escapes && !depth && (n = all_rows(window))) return at += n
+	if (!escapes) match(window, /^([ ,]*\(([^'"`#;\\\/().-]|[0-9]\.|-[0-9]\.?|'[^']*')*\))*/)
+	else if (!depth) match(window, /^([ ,]*\(([^'"`#;\\\/().-]|[0-9]\.|-[0-9]\.?|'([^'\\]|\\.)*')*\))*/)
+	else match(window, /^(([^'"`#;\\\/().,-]|[0-9]\.|-[0-9]\.?|'([^'\\]|\\.)*')*,)*/)
+	at += RLENGTH
+	return RLENGTH
+}
+
+# blank takes white space, or the start of a comment. The server runs what is in a comment with a version. "gap_line" and
+# "gap_column" are where those before the next statement begin.
+function blank(window,    column) {
+	column = base + at
 	if (match(window, /^([ \t\r]+|\*\/)/)) at += RLENGTH
-	else if (window ~ /^(#|--([ \t\r]|$))/ || !tokens && window ~ /^--/) at = size + 1
+	else if (window ~ /^(#|--([ \t\r]|$))/ || !tokens && window ~ /^--/) until = "\n"
 	else if (window ~ /^\/\*/ && (window !~ /^\/\*M?!/ || window ~ /^\/\*M?!999999/)) { until = "*/"; at += 2 }
 	else return 0
+	if (!gap_line && !began_line && window !~ /^\/\*M?!/) { gap_line = line; gap_column = column }
 	return 1
 }
 
 function token(    window, n, sign) {
+	if (rows && skip_rows()) return
 	window = substr(text_line, at, 200); n = index(window, delimiter); sign = substr(window, 1, 1)
 	if (n == 1 || window ~ /^\\[gG]/) { end_statement(); compound = 0; at += n == 1 ? length(delimiter) : 2; return }
 	if (sign == ";") { end_statement(); at++; return }
 	if (blank(window)) return
-	if (!began_line) { began_line = NR; began_column = at; qualified = 0 }
+	if (!began_line) { began_line = line; began_column = base + at; qualified = 0 }
 	if (n) window = substr(window, 1, n - 1)
-	if (first == "SET" && tolower(window) ~ /^(@@([a-z]+\.)?)?sql_mode *:?=/) sets_mode = escapes = 1
-	token_line = NR; token_column = at
-	if (sign ~ /['"`]/) { until = sign; text = ""; at++ }
-	else if (window ~ /^\\[ur]/) { expects = "use"; at += 2 }
-	else if (match(window, /^(\/\*M?![0-9]*|@+[A-Za-z0-9_$.]*)/)) at += RLENGTH
-	else if (match(window, expects == "use" ? "^[^ \t\r;*]+" : "^" word)) { at += RLENGTH; unquoted(substr(window, 1, RLENGTH)) }
-	else punctuation(sign)
+	token_line = line; token_column = base + at
+	if (sign ~ /['"`]/) { until = sign; text = ""; at++; return }
+	if (match(window, /^\/\*M?![0-9]*/)) { at += RLENGTH; return }
+	if (window ~ /^\\q/) return quit()
+	if (window ~ /^\\[ur]/) { expects = "use"; at += 2; return }
+	n = (expects == "use" ? match(window, /^[^ \t\r;*]+/) : match(window, /^(@+[A-Za-z0-9_$.]*|[A-Za-z0-9_$\200-\377]+)/)) ? RLENGTH : 0
+	at += n ? n : 1
+	add_to_assignment(n ? substr(window, 1, n) : sign)
+	if (!n) punctuation(sign)
+	else if (sign != "@") unquoted(substr(window, 1, n))
 }
 
 function punctuation(sign) {
-	at++
 	if (sign == ".") qualified = 1
 	else dots = 0
 	if (sign == "(") outside[++depth] = table
@@ -175,18 +202,26 @@ function punctuation(sign) {
 }
 
 # A dump may have millions of statements that begin alike. head is that beginning, and head_in the database that it was in.
-!tokens && until == "" && /^mysqldump: / { next }
-{
-	text_line = $0; size = length(text_line); at = 1
-	if (until == "" && !began_line && head != "" && substr(text_line, 1, length(head)) == head && head_in == selected) {
-		at += length(head); began_line = NR; first = "INSERT"; rows = tokens = targeted = 1
+function begin_line() {
+	if (is_warning()) {
+		at = size + 1; edit(line, 1, "nothing", "")
+	} else if (!began_line && head != "" && substr(text_line, 1, length(head)) == head && head_in == selected) {
+		at += length(head); began_line = line; first = "INSERT"; rows = tokens = targeted = 1
 	}
-	if (rows && until == "") skip_rows()
-	while (at <= size) if (until != "") enclosed(); else token()
+}
+
+# Until the last piece of a line, each step has at least 512 bytes before it.
+function piece(more, last) {
+	if (ended) return
+	if (offset) { base += at - 1; text_line = substr(text_line, at) more } else { base = 0; text_line = more }
+	size = length(text_line); at = 1; whole = last
+	if (!offset && until == "") begin_line()
+	while (!ended && at <= size - (last ? 0 : 512)) if (until != "") enclosed(); else token()
+	if (last && until == "\n") until = ""
 }
 
 END {
-	end_statement()
+	end_statement(); end_dump()
 	if ("mysql" in used) why = "the dump would replace the accounts of this server; dump it without the database mysql"
 	else if (several || !(source in used || source in created && source in written)) exit
 	else if (source in obstacle) why = obstacle[source]

@@ -23,8 +23,8 @@ test "$app" = "$POSTGRES_USER" || as_app="SET ROLE \"$app\"; " rights=NOSUPERUSE
 # adapted COMMAND writes the SQL of a command as postgres_adapt.awk changes it. plain writes $f as SQL.
 adapted() {
 	printf %s "$as_app" &&
-		{ "$@" || echo >"$work/failed"; } | awk -v dumped="$dumped" -v nested="$nested" -v as_app="$as_app" \
-			-v source="$source" -v extensions="$work/extensions" "$adapt" && test ! -e "$work/failed"
+		noting "$@" | pieces | awk -v dumped="$dumped" -v nested="$nested" -v as_app="$as_app" -v source="$source" \
+			-v version="$version" -v unrestricted="$unrestricted" -v extensions="$work/extensions" "$adapt" && all_went_well
 }
 plain() { if begins '^(PGDMP|toc\.dat)'; then pg_restore --no-owner --no-acl -f - "$f"; else cat "$f"; fi; }
 
@@ -178,7 +178,10 @@ END
 	test "$n" = 0
 }
 
-in_transaction() { printf 'BEGIN; SAVEPOINT slipway; ' && adapted "$@" && find_extensions && echo 'COMMIT;'; }
+# If the SQL has told psql to ignore an error, the transaction is lost all the same, and its COMMIT would succeed.
+in_transaction() {
+	printf 'BEGIN; ' && adapted "$@" && printf '%s\n' '\set ON_ERROR_STOP on' && find_extensions && echo 'COMMIT;'
+}
 
 # A backup of a server is restored if that loses nothing. Otherwise its one database is added like any dump.
 import_server() {
@@ -202,14 +205,24 @@ END
 find_source() {
 	! begins '^(PGDMP|toc\.dat)' && grep -aqE '\\(c|connect)[[:space:]]' "$f" || return 0
 	: >"$work/connections"
-	awk -v connections="$work/connections" -v extensions=/dev/null "$adapt" "$f" >/dev/null || fail 'the dump cannot be read'
+	pieces <"$f" | awk -v connections="$work/connections" -v extensions=/dev/null "$adapt" >/dev/null ||
+		refuse 'nothing was imported'
 	source=$(sort -u "$work/connections")
 	case $source in - | *'
 '*) source= ;; esac
 }
 
+# pg_restore cannot read the archives of a newer pg_dump, whichever server they are from.
+check_archive() {
+	! begins '^(PGDMP|toc\.dat)' || pg_restore --list "$f" >/dev/null ||
+		refuse "the archive is damaged, or too new for $(pg_restore --version); dump the database as plain SQL" \
+			'(pg_dump --format=plain), or convert the archive with a newer pg_restore' \
+			'(pg_restore --no-owner --no-acl -f dump.sql ARCHIVE); nothing was imported'
+}
+
 # check_import reads the whole dump without loading it, and names all extensions that the server lacks.
 check_import() {
+	check_archive
 	: >"$work/extensions"
 	test -n "$key" || find_source
 	if test -n "$key"; then adapted part contents; else adapted plain; fi >/dev/null || refuse 'nothing was imported'
@@ -258,7 +271,9 @@ import() {
 }
 
 receive
-dumped=$key source=
+dumped=$key source= unrestricted=
+psql --help=commands | grep -q unrestrict || unrestricted=yes
 ! begins '^(PGDMP|toc\.dat|-- PostgreSQL database dump)' || dumped=yes
-super=$(on "$POSTGRES_DB" -c 'SELECT rolsuper FROM pg_roles WHERE rolname = session_user' 2>/dev/null) ||
-	super=$(on postgres -c 'SELECT rolsuper FROM pg_roles WHERE rolname = session_user') || exit 1
+about="SELECT rolsuper, current_setting('server_version_num') FROM pg_roles WHERE rolname = session_user"
+about=$(on "$POSTGRES_DB" -c "$about" 2>/dev/null || on postgres -c "$about") || exit 1
+super=${about%|*} version=${about#*|}
