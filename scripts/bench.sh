@@ -8,6 +8,7 @@ part rack SLIPWAY_BENCH ./e2e/rack
 part handshakes SLIPWAY_BENCH_HANDSHAKES ./e2e/rack TestBenchHandshakes
 part data SLIPWAY_BENCH_DATA ./e2e/rack TestBenchData
 part restore SLIPWAY_BENCH_RESTORE ./e2e/rack TestBenchRestore
+part insert SLIPWAY_BENCH_INSERT ./e2e/databases TestBenchLongInsert
 part bucket SLIPWAY_BENCH_BUCKET ./e2e/rack TestBenchBucket
 part point SLIPWAY_BENCH_POINT ./e2e/rack TestBenchPoint
 part week SLIPWAY_BENCH_WEEK ./server/data/wal TestBenchWeek

@@ -70,10 +70,7 @@ func (g *schema) role() {
 func (g *schema) database() {
 	g.add("SET synchronous_commit = off; SET client_min_messages = error;")
 	for range 2 + g.rand.IntN(7) {
-		space := g.name("s")
-		g.add("CREATE SCHEMA " + space + "; GRANT ALL ON SCHEMA " + space + " TO PUBLIC; SET search_path = " + space + ", public;")
-		g.add(strings.NewReplacer("TABLE_", g.name("t"), "COLUMN_", g.name("c"), "ROLE_", g.pick(g.roles...), "OTHER_", g.pick(g.roles...),
-			"ROWS_", fmt.Sprint(g.rand.IntN(3)*g.rand.IntN(300))).Replace(g.pick(features...)))
+		g.feature(features...)
 	}
 	for range g.rand.IntN(3) {
 		g.add(`ALTER DATABASE :"DBNAME" SET ` + g.pick("timezone = 'Asia/Tokyo'", "bytea_output = escape", "datestyle = 'German, DMY'",
@@ -81,6 +78,14 @@ func (g *schema) database() {
 	}
 	g.add(g.pick("", `REVOKE CONNECT ON DATABASE :"DBNAME" FROM PUBLIC;`, `GRANT CREATE ON DATABASE :"DBNAME" TO `+g.pick(g.roles...)+";",
 		`COMMENT ON DATABASE :"DBNAME" IS E'two\nlines';`, `ALTER ROLE `+g.pick(g.roles...)+` IN DATABASE :"DBNAME" SET work_mem = '5MB';`))
+}
+
+// feature adds one of some features.
+func (g *schema) feature(from ...string) {
+	space := g.name("s")
+	g.add("CREATE SCHEMA " + space + "; GRANT ALL ON SCHEMA " + space + " TO PUBLIC; SET search_path = " + space + ", public;")
+	g.add(strings.NewReplacer("TABLE_", g.name("t"), "COLUMN_", g.name("c"), "ROLE_", g.pick(g.roles...), "OTHER_", g.pick(g.roles...),
+		"ROWS_", fmt.Sprint(g.rand.IntN(3)*g.rand.IntN(300))).Replace(g.pick(from...)))
 }
 
 // features are what schemas are made of. Each gets a namespace of its own.

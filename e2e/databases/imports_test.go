@@ -157,3 +157,45 @@ func TestADumpThatNamesItsDatabaseLoadsIntoTheApps(t *testing.T) {
 		}
 	}
 }
+
+// TestPostgresImportsMeanWhatTheySay has the cases that generated files do not reach.
+func TestPostgresImportsMeanWhatTheySay(t *testing.T) {
+	need.Time(t)
+	t.Parallel()
+	s := start(t, "postgres")
+	const table = "CREATE TABLE public.a (s text);\n"
+	for _, c := range [][2]string{
+		{"INSERT INTO a VALUES ('kept'); ROLLBACK;", "kept"},
+		{"BEGIN; INSERT INTO a VALUES ('lost'); BEGIN; ROLLBACK AND CHAIN; INSERT INTO a VALUES ('kept'); END", "kept"},
+		{"BEGIN; SET LOCAL my.note = 'in'; COMMIT; INSERT INTO a SELECT current_setting('my.note') || 'out';", "out"},
+		{"SET client_encoding = 'SJIS';\nINSERT INTO a VALUES (E'\x95\x5c'), (E';COMMIT;');", "表\n;COMMIT;"},
+		{"-- a line that ends as on an old Mac\rINSERT INTO a VALUES ('\nCOMMIT;');", "COMMIT;"},
+	} {
+		s.must(s.tools.Import, table+c[0])
+		s.answers("TABLE a; DROP TABLE a", c[1])
+	}
+	for file, words := range map[string]string{
+		"\\set ON_ERROR_STOP off\nSELECT 1/0;":   "division by zero",
+		"COMMIT /* now */ WORK\n;\nSELECT 1/0;":  "division by zero",
+		"COPY a FROM stdin;\nthe first of two\n": "cut off",
+	} {
+		s.fails(s.tools.Import, table+file, words, "nothing was imported")
+		s.answers("SELECT to_regclass('a')", "")
+	}
+	// A new connection has the settings of its database, and none of the session before.
+	s.must(s.tools.Import, "SET timezone = 'Asia/Tokyo'; CREATE DATABASE shop; ALTER DATABASE shop SET search_path = till;\n"+
+		"\\connect shop\nCREATE SCHEMA till; CREATE TABLE a AS SELECT current_setting('timezone') = 'Asia/Tokyo';")
+	s.answers("TABLE till.a", "f")
+}
+
+// TestMariaDBAdaptsEachSpelling of a definer and of the binary log's setting, wherever it is in its line.
+func TestMariaDBAdaptsEachSpelling(t *testing.T) {
+	need.Time(t)
+	t.Parallel()
+	s := start(t, "mariadb")
+	s.must(s.tools.AddingImport("undo"), "DO 1; set\n`sql_log_bin`\n= 0; CREATE TABLE a AS SELECT @@sql_log_bin + 0 n; "+
+		"create or replace definer = 'gone'@'10.%' view b as select n from a; CREATE DEFINER=gone VIEW c AS SELECT n FROM b;\n"+
+		"CREATE DEFINER=root@localhost VIEW d AS SELECT n FROM c;")
+	s.answers("SELECT n FROM d; SELECT definer FROM information_schema.views WHERE table_schema = 'app' ORDER BY table_name",
+		"1\napp@%\napp@%\nroot@localhost")
+}

@@ -14,7 +14,7 @@ import (
 	"slipway/e2e/need"
 )
 
-var only = flag.Int("seed", 0, "generate the schema of this one seed instead of the usual ones")
+var only = flag.Int("seed", 0, "generate the schema or file of this one seed instead of the usual ones")
 
 // TestSchemas: a backup is proved if and only if a restore gives a server with an equal dump. pg_dumpall is the judge,
 // and the generator knows beforehand which schemas cannot be restored.
