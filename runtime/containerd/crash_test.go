@@ -2,7 +2,9 @@ package containerd
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -115,4 +117,39 @@ func TestDaemonKilledAtAnyMoment(t *testing.T) {
 			t.Errorf("the daemon keeps %s", dir)
 		}
 	}
+}
+
+// TestAnExecThatLosesTheDaemon: if containerd stops, as during its upgrade, the error must not blame the command. A
+// health check would count that as a failure.
+func TestAnExecThatLosesTheDaemon(t *testing.T) {
+	need.Rack(t)
+	m, ctx := newMachine(t), t.Context()
+	image := runtimetest.Image{}
+	image.Entrypoint = []string{"/guest"}
+	ref := m.push(t, image)
+	_, pulled := m.engine.Pull(ctx, ref, nil)
+	created := m.engine.Create(ctx, runtime.Spec{ID: "plosing", Image: ref, Command: []string{"stay"}})
+	if _, err := m.engine.Start(ctx, "plosing"); errors.Join(pulled, created, err) != nil {
+		t.Fatal(pulled, created, err)
+	}
+	output, stdout := io.Pipe()
+	ended := make(chan error)
+	go func() {
+		_, err := m.engine.Exec(ctx, "plosing", runtime.ExecSpec{
+			Args: []string{"/guest", "sleep", "500ms", "out", "running", "stay"}, Streams: runtime.Streams{Stdout: stdout}})
+		stdout.Close()
+		ended <- err
+	}()
+	if _, err := output.Read(make([]byte, 100)); err != nil {
+		t.Fatal(<-ended)
+	}
+	m.kill()
+	if err := <-ended; api.CodeOf(err) != api.CodeUnavailable {
+		t.Errorf("the exec has ended with %v (%v)", err, api.CodeOf(err))
+	}
+	m.launch(t)
+	await.For(t, "the removal", time.Minute, func() (string, bool) {
+		err := m.engine.Remove(ctx, "plosing")
+		return fmt.Sprint(err), err == nil
+	})
 }

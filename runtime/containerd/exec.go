@@ -13,6 +13,7 @@ import (
 	"github.com/containerd/containerd/api/types/task"
 	"github.com/containerd/containerd/v2/client"
 	"github.com/containerd/containerd/v2/pkg/cio"
+	"github.com/containerd/errdefs/pkg/errgrpc"
 	"github.com/opencontainers/runtime-spec/specs-go"
 
 	"slipway/api"
@@ -198,8 +199,8 @@ func (e *Engine) follow(
 			return 0, err
 		}
 		code, _, err := status.Result()
-		if err != nil {
-			return 0, fmt.Errorf("exec in container %s: %w", id, classify(err))
+		if err != nil { // the client returns this error as gRPC gave it, such as when the daemon has stopped
+			return 0, fmt.Errorf("exec in container %s: %w", id, classify(errgrpc.ToNative(err)))
 		}
 		return int(code), nil
 	case <-running.Done():
