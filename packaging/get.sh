@@ -139,8 +139,7 @@ install_package() {
 	fi
 	chmod 0755 "$work" # apt reads the package as the user _apt
 	export DEBIAN_FRONTEND=noninteractive
-	apt-get update -qq </dev/null || true # one broken source need not stop the installation
-	apt-get install -y -q --no-remove -o DPkg::Lock::Timeout=600 "$work/release/$package" </dev/null ||
+	apt_install 3 "$work/release/$package" ||
 		fail "apt could not install $package; fix what it reports above, and run this command again"
 	[ -n "$key" ] || return 0
 	echo "$key" | base64 --decode >"$work/key.gpg"
@@ -148,6 +147,8 @@ install_package() {
 	printf 'Types: deb\nURIs: %s/\nSuites: ./\nSigned-By: /etc/apt/keyrings/slipway.gpg\n' "${updates%/}" \
 		>/etc/apt/sources.list.d/slipway.sources
 }
+
+# @APT_FUNCTIONS@
 
 # begin creates the working directory from a template, with the checksums, which the CLI needs too.
 begin() {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"slipway/e2e/need"
+	"slipway/e2e/shellcheck"
 )
 
 // TestTheInstallScript gets a release from a web server, and nothing of one that is damaged.
@@ -20,6 +21,8 @@ func TestTheInstallScript(t *testing.T) {
 	if err := os.Symlink(release(t, "v1.2.3", "export RELEASE_URL="+web.URL), served); err != nil {
 		t.Fatal(err)
 	}
+	shellcheck.Check(t, map[string]string{"install.sh": mustRun(t, "cat", served+"/install.sh")})
+	mustRun(t, "grep", "-q", "^apt_install()", served+"/install.sh")
 	home := t.TempDir()
 	get := func(args string) (string, error) {
 		return command(t.Context(), "sh", "-c", `curl -fsS "$1/install.sh" | HOME=$2 PREFIX= sh -s -- `+args, "sh", web.URL, home)

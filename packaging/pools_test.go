@@ -71,7 +71,9 @@ func userData(t *testing.T, url, sum string) string {
 // newMachine has stand-ins for the programs that would change this machine. apt is locked until $LOCKED seconds have
 // been slept, and can install only after an update.
 var newMachine = map[string]string{
-	"sleep": `echo $(($(cat slept) + $1)) >slept`,
+	"sleep":   `echo $(($(cat slept) + $1)) >slept`,
+	"date":    `cat slept`,
+	"lslocks": `[ "$(cat slept)" -ge "$LOCKED" ] || echo /var/lib/apt/lists/lock`,
 	"apt-get": `[ "$(cat slept)" -ge "$LOCKED" ] || { echo 'E: Could not get lock' >&2; exit 100; }
 if [ "$1" = update ]; then touch lists; else [ -e lists ] && cp slipway.deb installed; fi`,
 	"ip":       `echo "$4 dev eth1 src 10.0.0.9 uid 0" | grep '^10.0.0.2 '`,

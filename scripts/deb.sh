@@ -49,6 +49,7 @@ put 0644 packaging/etc/60-slipway.conf usr/lib/sysctl.d
 # slipwayd rewrites the settings, so they are no conffiles: dpkg would ask about them. postinst copies them once.
 put 0644 packaging/etc/server.env packaging/etc/agent.env usr/share/slipway
 put 0755 packaging/pools/* usr/share/slipway/pools
+put 0644 packaging/apt/install.sh usr/share/slipway/apt
 put 0644 packaging/prometheus/alerts.yml usr/share/slipway/prometheus
 put 0644 packaging/grafana/slipway.json usr/share/slipway/grafana
 put 0644 docs/*.md docs/*.png usr/share/doc/slipway
@@ -82,15 +83,17 @@ for script in postinst prerm postrm; do
 	install -m 0755 "packaging/deb/$script" "$root/DEBIAN/$script"
 done
 (cd "$root" && find etc usr lib -type f -print0 | LC_ALL=C sort -z | xargs -0 md5sum) >"$root/DEBIAN/md5sums"
-# containerd.io of Docker Engine has containerd and runc. It conflicts with Debian's, and provides them without a version.
+# The runtime is only recommended, because Docker's installation guide begins by removing containerd and runc. apt would
+# remove a package that depends on them, and that would stop every app.
+. packaging/apt/install.sh
 cat >"$root/DEBIAN/control" <<TXT
 Package: slipway
 Version: $version
 Architecture: $arch
 Maintainer: Slipway maintainers <maintainers@slipway.invalid>
 Installed-Size: $(find "$root" -type f -printf '%s\n' | awk '{ k += int(($1 + 1023) / 1024) } END { print k }')
-Depends: containerd (>= 1.6) | containerd.io (>= 1.6), runc (>= 1.1) | containerd.io (>= 1.6), nftables, iproute2
-Recommends: apparmor, crun (>= 1.21), git, tini, chrony | time-daemon
+Depends: nftables, iproute2
+Recommends: $apt_runtime, apparmor, crun (>= 1.21), git, tini, chrony | time-daemon
 Section: admin
 Priority: optional
 Description: self-hosted platform for twelve-factor apps

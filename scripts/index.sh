@@ -19,7 +19,8 @@ fi
 url=${RELEASE_URL:-}
 sha256sum slipway[-_]* >SHA256SUMS
 sed -e "s|@URL@|${url%/}|; s|@APT_URL@|${APT_URL:-$url}|; s|@KEY@|$key|" \
-	-e '/^@CHECKSUMS@$/{r SHA256SUMS' -e 'd;}' "$root/packaging/get.sh" >install.sh
+	-e '/^@CHECKSUMS@$/{r SHA256SUMS' -e 'd;}' \
+	-e "/^# @APT_FUNCTIONS@\$/{r $root/packaging/apt/install.sh" -e 'd;}' "$root/packaging/get.sh" >install.sh
 sha256sum install.sh slipway[-_]* >SHA256SUMS
 
 apt-ftparchive packages . | sed 's|^Filename: \./|Filename: |' >Packages

@@ -27,10 +27,11 @@ type Booted struct {
 var standIns = map[string]string{
 	"curl":       `PATH=${PATH#*:} exec curl --noproxy '*' "$@"`,
 	"journalctl": ``,
-	"apt-get": `[ "$2" != update ] || exit 0
+	"lslocks":    ``,
+	"sleep":      ``,
+	"apt-get": `[ "$1" = install ] || exit 0
 [ -z "$APT_SAYS" ] || { echo "$APT_SAYS" >&2; exit 100; }
-for last; do :; done
-cat "$last" >>"$SLIPWAY_ROOT/started" && mkdir -p "$SLIPWAY_ROOT/etc/slipway"`,
+cat "$2" >>"$SLIPWAY_ROOT/started" && mkdir -p "$SLIPWAY_ROOT/etc/slipway"`,
 	"systemctl": `cd "$SLIPWAY_ROOT/etc/slipway" && exec >>"$SLIPWAY_ROOT/started"
 echo "$*" && cat ./*.env
 for token in ./*.token; do [ ! -e "$token" ] || echo "$(stat -c %a "$token") $(cat "$token")"; done

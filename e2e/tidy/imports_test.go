@@ -27,7 +27,7 @@ var layers = []layer{
 	{"agent", "runtime", "a node knows only what its assignments say"},
 	{"runtime", "", "another engine can take the place of containerd"},
 	{"agent/router", "runtime/logfmt", "it goes on serving while the agent and containerd are away"},
-	{"cmd/slipway", "manifest source", "it is built for macOS and Windows too"},
+	{"cmd/slipway", "manifest source packaging/apt", "it is built for macOS and Windows too"},
 	{"cmd/slipbox", "", "it runs in the containers of apps"},
 	{"cmd/sliplog", "runtime/logfmt", "one runs beside every container, so it must stay small"},
 }

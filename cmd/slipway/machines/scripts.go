@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"slipway/internal/engines/engine"
+	"slipway/packaging/apt"
 )
 
 // script is a program for sh, which runs as root on a machine. Its text is an argument of ssh, so it has no secrets.
@@ -12,6 +13,7 @@ type script struct {
 	name   string   // also of its file
 	values []string // NAME=VALUE, quoted
 	uses   []string // files with the functions that it calls
+	apt    bool     // it uses apt.Script
 }
 
 // with returns the script with a variable.
@@ -22,8 +24,11 @@ func (s script) with(name, value string) script {
 
 // String returns the whole text.
 func (s script) String() string {
-	return ": step " + s.name + readScripts("prelude") + strings.Join(s.values, "\n") + readScripts(s.uses...) +
-		readScripts(s.name)
+	text := ": step " + s.name + readScripts("prelude")
+	if s.apt {
+		text += apt.Script
+	}
+	return text + strings.Join(s.values, "\n") + readScripts(s.uses...) + readScripts(s.name)
 }
 
 //go:embed scripts
@@ -40,12 +45,12 @@ func readScripts(names ...string) (text string) {
 // Each script is described at the top of its file.
 var (
 	probeScript      = script{name: "probe"}
-	planScript       = script{name: "plan"}
+	planScript       = script{name: "plan", apt: true}
 	sendScript       = script{name: "send"}
 	versionScript    = script{name: "unpack"}
-	installScript    = script{name: "install", uses: []string{"package"}}
+	installScript    = script{name: "install", uses: []string{"package"}, apt: true}
 	reviveScript     = script{name: "revive"}
-	upgradeScript    = script{name: "upgrade", uses: []string{"package"}}
+	upgradeScript    = script{name: "upgrade", uses: []string{"package"}, apt: true}
 	cleanScript      = script{name: "clean"}
 	checkScript      = script{name: "check"}
 	setupScript      = script{name: "setup"}

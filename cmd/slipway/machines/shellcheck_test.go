@@ -20,7 +20,7 @@ func TestShellCheck(t *testing.T) {
 		scripts[s.name] = s.String()
 	}
 	delete(scripts, "prelude")
-	for _, s := range []script{installScript, upgradeScript, uninstallScript} {
+	for _, s := range []script{planScript, installScript, upgradeScript, uninstallScript} {
 		scripts[s.name] = s.String()
 		for _, used := range s.uses {
 			delete(scripts, used)

@@ -53,9 +53,7 @@ package=$root/var/tmp/slipway.deb
 s3 -o "$package" "$bucket/slipway.deb"
 
 step='install the package'
-# The machine may be updating itself, and this command does not wait for that.
-for try in 1 2 3 4 5 6; do apt-get -q update && break; sleep "$((try * 5))"; done
-apt-get -q -y --no-remove -o DPkg::Lock::Timeout=600 install "$package"
+apt_install 24 "$package"
 rm "$package"
 
 token=$etc/join-$role.token

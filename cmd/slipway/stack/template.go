@@ -8,7 +8,9 @@ import (
 	"text/template"
 
 	"slipway/api/managed"
+	"slipway/api/pattern"
 	"slipway/internal/awsjson"
+	"slipway/packaging/apt"
 )
 
 var (
@@ -80,8 +82,12 @@ func (l layout) Boot(number int) string {
 	} {
 		fmt.Fprintf(&b, "%s='%s'\n", v[0], strings.ReplaceAll(v[1], "'", "%27"))
 	}
-	return b.String() + strings.ReplaceAll(bootText, "\r", "") // Git may have added them on Windows
+	script := strings.ReplaceAll(apt.Script+bootText, "\r", "") // Git may have added them on Windows
+	return b.String() + commentLine.ReplaceAllString(script, "")
 }
+
+// commentLine matches the lines that user data leaves out. A template has up to six copies of it, in 51,200 bytes.
+var commentLine = pattern.New(`(?m)^(# .*)?\n`)
 
 // Policy returns the rights of the servers or of the nodes.
 func (l layout) Policy(servers bool) managed.Policy {
@@ -131,8 +137,11 @@ func (l layout) render() (string, error) {
 		"id": s.id, "rack": func() string { return s.Name }, "ec2": func() string { return ec2 },
 		"flags": func() string { return l.flags() }, "words": strings.Fields, "join": strings.Join,
 		"json": func(v any) (string, error) {
-			b, err := json.Marshal(v)
-			return string(b), err
+			var b strings.Builder
+			to := json.NewEncoder(&b)
+			to.SetEscapeHTML(false) // each & and > of a script would take six bytes
+			err := to.Encode(v)
+			return strings.TrimSpace(b.String()), err
 		},
 	}).Parse(templateText)
 	if err != nil {

@@ -4,7 +4,7 @@ tree=$(mktemp -d)
 trap 'rm -rf "$tree"' EXIT
 chmod 0755 "$tree"
 install -d -m 0755 "$tree/empty/DEBIAN" "$tree/lists/partial"
-cat >"$tree/empty/DEBIAN/control"
+sed "s/^Depends: /&$apt_runtime, /" >"$tree/empty/DEBIAN/control"
 dpkg-deb -b "$tree/empty" "$tree/empty.deb" >/dev/null
 ask() { LC_ALL=C apt-get "$@" -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= >"$tree/said" 2>&1 </dev/null; }
 simulate() { ask --simulate --allow-downgrades install "$tree/empty.deb" "$@"; }
