@@ -23,7 +23,7 @@ func Unpacked(t testing.TB, packages ...string) (dir string) {
 func Conda(t testing.TB, packages ...string) (dir string) {
 	t.Helper()
 	dir = toolDir(t, "conda", packages)
-	create := []string{"micromamba", "create", "-y", "-p", dir, "--override-channels", "-c", "conda-forge"}
+	create := []string{"micromamba", "create", "-y", "--no-pyc", "-p", dir, "--override-channels", "-c", "conda-forge"}
 	fetch(t, dir, append(create, packages...)...)
 	return dir
 }
