@@ -72,10 +72,13 @@ long:
 	@scripts/install.sh gcc
 	@$(GO) run ./e2e/suite long '$(value RUN)' '$(PART)'
 
-## lint: formatting, vet and staticcheck
+## lint: formatting, ShellCheck, actionlint, vet and staticcheck
 lint: export GOGC = 200
 lint:
 	@files=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$files" || { echo "not gofmt-ed: $$files"; exit 1; }
+	@scripts/install.sh shellcheck
+	@scripts/shellcheck.sh
+	$(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 	$(GO) vet ./...
 	$(GO) vet -tags slipway_next ./raftstore/state
 	$(GO) tool staticcheck ./...

@@ -88,7 +88,7 @@ if [ "${1:-}" = --check ]; then
 	shift
 fi
 manager=
-package=echo
+package='echo'
 if has apt-get; then
 	manager=apt-get
 	package=debian_package
