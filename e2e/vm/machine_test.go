@@ -26,15 +26,25 @@ type machine struct {
 	enter            []string // the command that enters the network of both; nil for that of the test
 }
 
-// newMachine prepares a machine whose API and router are at an address. The disk of a release is kept between runs,
-// until vm.sh changes.
+// disk describes what vm.sh builds. installed and offered are the values of VM_PACKAGES and VM_OFFERED.
+type disk struct{ name, suite, installed, offered string }
+
+// newMachine prepares a machine with the plain disk of a release.
 func newMachine(t *testing.T, disks, suite, name, addr, home string) machine {
+	t.Helper()
+	return disk{name: suite, suite: suite}.newMachine(t, disks, name, addr, home)
+}
+
+// newMachine prepares a machine whose API and router are at an address. The disk is kept between runs, until vm.sh
+// changes.
+func (d disk) newMachine(t *testing.T, disks, name, addr, home string) machine {
 	t.Helper()
 	free, err := ports.Free(2)
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := machine{name: name, dir: filepath.Join(disks, suite), suite: suite, home: home,
+	m := machine{name: name, dir: filepath.Join(disks, d.name), suite: d.suite, home: home,
+		env:    []string{"VM_PACKAGES=" + d.installed, "VM_OFFERED=" + d.offered},
 		public: "127.0.0.1", api: free[0], https: free[1]}
 	script, err := os.Stat("vm.sh")
 	if err != nil {

@@ -22,16 +22,19 @@ const withVPN = `set -e; hostname %s; ip link set eth1 name tailscale0 mtu 1280;
 ip addr add 100.64.0.%d/24 dev tailscale0
 `
 
-// withDocker installs packages with the names and relations of Docker Engine's. They have Debian's containerd and runc.
-const withDocker = `set -e; cd /tmp
-pack() {
+// packDocker makes packages with the names and relations of Docker Engine's, from directories with those names.
+const packDocker = `pack() {
 	mkdir -p $1/DEBIAN
 	printf 'Package: %s\nVersion: %s\nArchitecture: all\nMaintainer: nobody\n%b\nDescription: none\n' "$@" >$1/DEBIAN/control
 	dpkg-deb -Znone -b $1 $1.deb
 }
-for deb in /srv/debs/containerd_*.deb /srv/debs/runc_*.deb; do dpkg-deb -x $deb containerd.io; done
 pack containerd.io 1.7.28-1 'Provides: containerd, runc\nConflicts: containerd, runc\nReplaces: containerd, runc'
-pack docker-ce 5:28.5.1-1 'Depends: containerd.io (>= 1.7.27)'
+pack docker-ce 5:28.5.1-1 'Depends: containerd.io (>= 1.7.27)'`
+
+// withDocker installs such packages. They have Debian's containerd and runc.
+const withDocker = `set -e; cd /tmp
+for deb in /srv/debs/containerd_*.deb /srv/debs/runc_*.deb; do dpkg-deb -x $deb containerd.io; done
+` + packDocker + `
 dpkg -i containerd.io.deb docker-ce.deb
 systemctl enable --now containerd`
 
