@@ -41,8 +41,10 @@ func TestCfnLint(t *testing.T) {
 	python := filepath.Join(need.Conda(t, "cfn-lint=1.47.1", "python=3.13"), "bin", "python")
 	_, s, _ := start(t)
 	for _, s.Region = range []string{"eu-west-1", "cn-north-1", "us-gov-west-1"} {
-		// The program in conda-forge's package names a module that does not exist.
-		lint := exec.Command(python, "-c", "from cfnlint.runner import main; main()", "--regions", s.Region, "--template")
+		// The program in conda-forge's package names a module that does not exist. W3010 advises against naming
+		// zones, but the CLI has chosen those that offer the rack's instance types.
+		lint := exec.Command(python, "-c", "from cfnlint.runner import main; main()", "--regions", s.Region,
+			"--ignore-checks", "W3010", "--template")
 		lint.Dir = t.TempDir()
 		for name, l := range variants(s) {
 			text, err := l.render()
