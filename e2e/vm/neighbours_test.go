@@ -27,7 +27,8 @@ const checkedShop = `services:
 `
 
 // cloudInitDone waits for the user data to end. cloud-init exits with 2 after warnings, and with 1 after an error.
-const cloudInitDone = `cloud-init status --wait --long
+// Its own --wait polls, which takes half of an emulated processor.
+const cloudInitDone = `systemctl start cloud-final; cloud-init status --wait --long
 	[ $? != 1 ] || { tail -n 40 /var/log/cloud-init-output.log /var/log/slipway-boot.log; exit 1; }`
 
 // unattendedUpgrade makes libc6 and containerd look outdated, so that the repository has an upgrade for each.
