@@ -60,7 +60,7 @@ func allKinds() []Kind {
 	redis.Type, redis.Plain, redis.Engine = "elasticache-redis", "redis", "redis"
 	valkey.Type, valkey.Plain, valkey.Engine = "elasticache-valkey", "valkey", "valkey"
 	extended := flag(ExtendedSupport, Live, "true") // without it, AWS upgrades to another major version by itself
-	postgres.Options, mysql.Options = databaseOptions("17", extended), databaseOptions("8.4", extended)
+	postgres.Options, mysql.Options = databaseOptions("18", extended), databaseOptions("8.4", extended)
 	mariadb.Options = databaseOptions("11.4")
 	redis.Options, valkey.Options = cacheOptions(lastRedis), cacheOptions(valkeyVersion)
 	return []Kind{

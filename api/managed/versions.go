@@ -9,14 +9,14 @@ import (
 // The versions of ElastiCache that are closest to the rack's own images.
 const (
 	lastRedis        = "7.1" // AWS continues it as Valkey
-	valkeyVersion    = "8.1"
+	valkeyVersion    = "9.0"
 	memcachedVersion = "1.6.22"
 )
 
 // completed has the versions of ElastiCache for the tags of images that are too short for it.
 var completed = map[string]string{
 	"redis 4": "4.0.10", "redis 4.0": "4.0.10", "redis 5": "5.0.6", "redis 5.0": "5.0.6", "redis 6": "6.2",
-	"redis 7": lastRedis, "valkey 7": "7.2", "valkey 8": valkeyVersion, "valkey 9": "9.0",
+	"redis 7": lastRedis, "valkey 7": "7.2", "valkey 8": "8.1", "valkey 9": valkeyVersion,
 	"memcached 1": memcachedVersion, "memcached 1.5": "1.5.16", "memcached 1.6": memcachedVersion,
 }
 

@@ -39,7 +39,7 @@ var (
 	validPassword = regexp.MustCompile(`^[^/"@ ]{8,41}$`)
 	// The last version of each engine is the default, and is newer than the rack's tools.
 	versions = map[string][]string{
-		"postgres": {"14.13", "15.8", "16.4", "17.2", "18.1"}, "mysql": {"8.0.39", "8.4.3", "9.7.0"},
+		"postgres": {"14.13", "15.8", "16.4", "17.2", "18.1", "19.0"}, "mysql": {"8.0.39", "8.4.3", "9.7.0"},
 		"mariadb": {"10.11.9", "11.4.3", "11.8.3"},
 	}
 )

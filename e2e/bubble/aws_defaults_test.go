@@ -55,7 +55,7 @@ func TestPlainTypesAtAWS(t *testing.T) {
 		for name, values := range map[api.ResourceName]string{
 			"queue":  "EngineVersion=7.1 SnapshotRetentionLimit=7 maxmemory-policy=noeviction",
 			"pinned": "EngineVersion=7.1", "maria": "EngineVersion=11.4.3", "old": "EngineVersion=8.0.39",
-			"database": "EngineVersion=17.2",
+			"database": "EngineVersion=18.1",
 		} {
 			for word := range strings.FieldsSeq(values) {
 				key, want, _ := strings.Cut(word, "=")
@@ -76,14 +76,14 @@ func TestPlainTypesAtAWS(t *testing.T) {
 
 		r.cloud.Set(r.idAtAWS("queue"), map[string]string{"SnapshotRetentionLimit": "0"})
 		r.cloud.Set(r.idAtAWS("maria"), map[string]string{"BackupRetentionPeriod": "0"})
-		r.cloud.Set(r.idAtAWS("database"), map[string]string{"MultiAZ": "true", "EngineVersion": "18.1"})
+		r.cloud.Set(r.idAtAWS("database"), map[string]string{"MultiAZ": "true", "EngineVersion": "19.0"})
 		time.Sleep(6 * time.Minute) // virtual
 		r.mentions("a cache without snapshots", r.lossAtAWS("queue"), "all: it has one node, and AWS takes no snapshots")
 		r.mentions("a database without backups", r.lossAtAWS("maria"), "all: AWS takes no backups")
 		r.mentions("a database with a standby", r.lossAtAWS("database"), "nothing: its standby")
 		at, err := r.AWS(r.ctx)
 		r.must(nil, err)
-		r.mentions("the notes of the account", at.Notes, "shop/database: AWS runs postgres 18.1")
-		r.mentions("the notes", r.notesOfShop(), "resource database: AWS runs postgres 18.1")
+		r.mentions("the notes of the account", at.Notes, "shop/database: AWS runs postgres 19.0")
+		r.mentions("the notes", r.notesOfShop(), "resource database: AWS runs postgres 19.0")
 	})
 }

@@ -24,7 +24,7 @@ STOPSIGNAL SIGKILL
 CMD ["httpd", "-f", "-p", "3000", "-h", "/w"]
 `)
 	r.Must("deploy", src, "-a", app)
-	r.Retag("library/postgres:15", "postgres:17") // the default version
+	r.Retag("library/postgres:15", "postgres:18") // the default version
 	r.Must("resources", "add", "postgres", "-a", app)
 	before := document[api.ResourceInfo](r, "resources", "info", "database", "--json", "-a", app)
 	pasted := r.In("DATABASE_URL=postgres://dev:dev@localhost:5432/app\n")

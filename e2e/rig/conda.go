@@ -13,6 +13,7 @@ import (
 	"slipway/cmd/slipwayd/images"
 	"slipway/e2e/need"
 	"slipway/e2e/programs"
+	"slipway/internal/upstream"
 )
 
 // condaImage is an image with programs from conda-forge, on top of an image from Debian's packages.
@@ -34,7 +35,11 @@ func (r *Test) CondaImage(base, name, version string, files map[string]string, p
 	for _, p := range packages {
 		c.packages = append(c.packages, p+"="+version)
 	}
-	r.push(name+":"+version, r.fromConda(c))
+	image := r.fromConda(c)
+	if base == "postgres" && !upstream.Older(version, "18") {
+		image = r.likePostgres18(image)
+	}
+	r.push(name+":"+version, image)
 }
 
 func (r *Test) fromConda(c condaImage) v1.Image {

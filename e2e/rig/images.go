@@ -15,6 +15,7 @@ import (
 
 	"slipway/api"
 	"slipway/e2e/archives"
+	"slipway/internal/upstream"
 )
 
 func (r *Test) registryAccess() (addr string, options []crane.Option) {
@@ -110,10 +111,12 @@ func (r *Test) push(to string, image v1.Image) {
 	}
 }
 
-// DefaultDatabases puts Postgres and Redis of Debian into the registry, under the names that a resource has by default.
+// DefaultDatabases puts Postgres and Redis of Debian into the registry, under the names that a resource has by default,
+// in this version and in the released ones.
 func (r *Test) DefaultDatabases() {
 	r.T.Helper()
 	r.BaseImages("postgres", "redis")
-	r.Retag("library/postgres:15", "postgres:17")
-	r.Retag("library/redis:7", "redis:7.2")
+	r.push(upstream.DefaultImage("postgres"), r.likePostgres18(r.Image("library/postgres:15")))
+	r.Retag("library/postgres:15", upstream.FirstDefault("postgres"))
+	r.Retag("library/redis:7", upstream.DefaultImage("redis"))
 }

@@ -2,8 +2,10 @@ package rig
 
 import (
 	"slices"
+	"strings"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
 
 	"slipway/cmd/slipwayd/images"
 	"slipway/e2e/need"
@@ -30,12 +32,14 @@ func (r *Test) ResourceImage(kind string) (name string) {
 func (r *Test) standIn(kind string) v1.Image {
 	r.T.Helper()
 	switch kind {
+	case "postgres":
+		return r.likePostgres18(r.fromDebian(kind))
 	case "mysql":
 		return r.fromConda(mysqlImage("8.4"))
 	case "valkey":
 		return r.fromConda(valkeyImage)
 	case "postgis":
-		return r.fromConda(postgisImage)
+		return r.likePostgres18(r.fromConda(postgisImage))
 	case "mongodb":
 		return r.fromConda(mongoImage(need.Npm(r.T, "mongosh@2.12.0")))
 	}
@@ -43,6 +47,21 @@ func (r *Test) standIn(kind string) v1.Image {
 		need.Missing(r.T, "an image for the type %s: add one to e2e/rig/resources.go", kind)
 	}
 	return r.fromDebian(kind)
+}
+
+// likePostgres18 gives an image the data directory and the volume that the official ones have since Postgres 18. A
+// process that relies on the image's PGDATA then misses the resource's data.
+func (r *Test) likePostgres18(image v1.Image) v1.Image {
+	r.T.Helper()
+	file, err := image.ConfigFile()
+	r.check(err)
+	config := file.Config
+	config.Env = slices.DeleteFunc(slices.Clone(config.Env), func(v string) bool { return strings.HasPrefix(v, "PGDATA=") })
+	config.Env = append(config.Env, "PGDATA=/var/lib/postgresql/18/docker")
+	config.Volumes = map[string]struct{}{"/var/lib/postgresql": {}}
+	image, err = mutate.Config(image, config)
+	r.check(err)
+	return image
 }
 
 // MySQLImage pushes an image of a version of MySQL, which Debian does not have.
@@ -115,7 +134,7 @@ chown -R valkey .
 exec su -s /bin/sh -c 'exec "$0" "$@"' -- valkey "$@" --protected-mode no
 `
 
-// postgisImage creates a template and the extensions at its first start, as the official image does.
+// postgisImage creates a template and the extensions at its start, as the official image of PostGIS 3.7 does.
 var postgisImage = condaImage{
 	base: "postgres", name: "postgis", version: "17", packages: []string{"postgresql=17", "postgis"},
 	files: map[string]string{"docker-entrypoint-initdb.d/10_postgis.sh": `#!/bin/sh

@@ -31,10 +31,36 @@ func DefaultOf(image string) string {
 	return ""
 }
 
+// RepositoryOf returns the repository of an image that differs from a default only in its tag; "" for any other image.
+func RepositoryOf(image string) string {
+	repository, tag, _ := strings.Cut(image, ":")
+	if defaultTags[repository] == nil || tag == "" || strings.Contains(tag, "@") {
+		return ""
+	}
+	return repository
+}
+
+// NewestTag returns the tag of the newest version among the tags of a repository; "" if none begins with a number. It
+// prefers 15 to 15.14, because the short tag stays true after a patch release.
+func NewestTag(tags []string) (newest string) {
+	for _, tag := range slices.Sorted(slices.Values(tags)) {
+		if len(numbers(tag)) > 0 && (newest == "" || Older(newest, tag)) {
+			newest = tag
+		}
+	}
+	for _, tag := range tags {
+		if strings.HasPrefix(newest, tag+".") {
+			newest = tag
+		}
+	}
+	return newest
+}
+
 // End describes images that get no more security fixes.
 type End struct {
 	Repository string
-	// Series is a tag such as 13. Unless Exact is set, it includes longer tags such as 13.4 and 13-alpine.
+	// Series is a tag such as 13. Unless Exact is set, it includes longer tags such as 13.4 and 13-alpine. A star
+	// at its start stands for any number.
 	Series string
 	Exact  bool
 	// Since is the month in which the fixes ended.
@@ -48,10 +74,18 @@ func EndOf(image string) (End, bool) {
 	image = strings.TrimPrefix(strings.TrimPrefix(image, "docker.io/"), "library/")
 	repository, tag, _ := strings.Cut(image, ":")
 	for _, end := range ended {
-		rest, found := strings.CutPrefix(tag, end.Series)
-		if end.Repository == repository && found && (rest == "" || !end.Exact && (rest[0] == '.' || rest[0] == '-')) {
+		if end.Repository == repository && end.includes(tag) {
 			return end, true
 		}
 	}
 	return End{}, false
+}
+
+func (e End) includes(tag string) bool {
+	series, anyNumber := strings.CutPrefix(e.Series, "*")
+	if anyNumber {
+		tag = strings.TrimLeft(tag, "0123456789")
+	}
+	rest, found := strings.CutPrefix(tag, series)
+	return found && (rest == "" || !e.Exact && (rest[0] == '.' || rest[0] == '-'))
 }

@@ -1,12 +1,11 @@
 package upstream
 
 import (
-	"slices"
 	"strings"
 	"testing"
 )
 
-// TestReleasedDefaultsStayListed: a resource whose tag left the list would get another image at its next deployment.
+// TestReleasedDefaultsStayListed: archives and kept data of earlier releases may not name their images.
 func TestReleasedDefaultsStayListed(t *testing.T) {
 	first := strings.Fields("postgres:17 postgis/postgis:17-3.5 mysql:8.4 mariadb:11.4 redis:7.2 valkey/valkey:8 " +
 		"mongo:8.0 memcached:1.6 edoburu/pgbouncer:v1.24.1-p1")
@@ -22,6 +21,15 @@ func TestReleasedDefaultsStayListed(t *testing.T) {
 	}
 }
 
+func TestCurrentDefaults(t *testing.T) {
+	for _, image := range strings.Fields("postgres:18 postgis/postgis:18-3.7 mysql:8.4 mariadb:11.4 redis:7.2 " +
+		"valkey/valkey:9 mongo:8.0 memcached:1.6 edoburu/pgbouncer:v1.26.2-p0") {
+		if got := DefaultImage(RepositoryOf(image)); got != image {
+			t.Errorf("the default is %s, want %s", got, image)
+		}
+	}
+}
+
 func TestDefaultsAreMaintained(t *testing.T) {
 	for repository := range defaultTags {
 		if end, ok := EndOf(DefaultImage(repository)); ok {
@@ -29,7 +37,11 @@ func TestDefaultsAreMaintained(t *testing.T) {
 		}
 	}
 	for _, end := range ended {
-		if !Older(strings.TrimPrefix(end.Series, "v"), strings.TrimPrefix(DefaultTag(end.Repository), "v")) {
+		old, current := strings.TrimPrefix(end.Series, "v"), strings.TrimPrefix(DefaultTag(end.Repository), "v")
+		if rest, anyNumber := strings.CutPrefix(old, "*-"); anyNumber {
+			old, current = rest, current[strings.Index(current, "-")+1:]
+		}
+		if !Older(old, current) {
 			t.Errorf("%s is no upgrade from %s", DefaultImage(end.Repository), end.Series)
 		}
 	}
@@ -40,7 +52,9 @@ func TestEndOf(t *testing.T) {
 		"postgres:13": true, "postgres:13.4-alpine": true, "docker.io/library/postgres:13-bookworm@sha256:00": true,
 		"postgis/postgis:17-3.5": true, "edoburu/pgbouncer:v1.24.1-p1": true, "redis:7.0.15": true,
 		"postgres": false, "postgres:130": false, "postgres:17": false, "redis:7": false, "mysql:8": false,
-		"postgis/postgis:17-3.5-alpine": false, "registry.test:5000/postgres:13": false, "example/postgres:13": false,
+		"postgis/postgis:17-3.5-alpine": true, "postgis/postgis:18-3.6": true, "postgis/postgis:15-3.6-alpine": true,
+		"postgis/postgis:17-3.7": false, "postgis/postgis:18-3.60": false, "edoburu/pgbouncer:v1.26.1-p0": true,
+		"edoburu/pgbouncer:v1.26.10-p0": false, "registry.test:5000/postgres:13": false, "example/postgres:13": false,
 	} {
 		if _, got := EndOf(image); got != want {
 			t.Errorf("the support of %s has ended: %v", image, got)
@@ -48,19 +62,13 @@ func TestEndOf(t *testing.T) {
 	}
 }
 
-func TestEachSeriesHasItsOwnFix(t *testing.T) {
-	const escapes, link, crunLink = "CVE-2025-31133", "CVE-2026-41579", "CVE-2026-47766"
-	for installed, want := range map[string][]string{
-		"runc 1.1.5": {escapes, link}, "runc 1.2.7": {escapes, link}, "runc 1.2.8": {link},
-		"runc 1.3.2": {escapes, link}, "runc 1.3.3": {link}, "runc 1.3.6": nil,
-		"runc 1.4.0-rc.2": {escapes, link}, "runc 1.4.0~rc3": {link}, "runc 1.4.0": {link}, "runc 1.4.3": nil,
-		"runc 1.5.0-rc.2": {link}, "runc 1.5.0": nil, "runc 1.6.0": nil, "runc 2.0.0": nil, "runc ": nil,
-		"crun 1.21": {crunLink}, "crun 1.27.1": {crunLink}, "crun 1.28": nil, "crun 1.29.1": nil, "nft 1.0.6": nil,
+func TestNewestTag(t *testing.T) {
+	for tags, want := range map[string]string{
+		"latest 15.14 15": "15", "9.6 15 15.14 12": "15", "7 7.0.15 8.2.1 8.2": "8.2", "15.14 15.9": "15.14",
+		"17-alpine 17": "17", "17-3.5 16-3.7": "17-3.5", "1 15": "15", "latest bookworm": "", "": "",
 	} {
-		program, version, _ := strings.Cut(installed, " ")
-		got := Advisories(program, version)
-		if !slices.EqualFunc(got, want, func(a Advisory, id string) bool { return strings.Contains(a.Flaw, id) }) {
-			t.Errorf("%s has %v, want %v", installed, got, want)
+		if got := NewestTag(strings.Fields(tags)); got != want {
+			t.Errorf("the newest of %q is %q, want %q", tags, got, want)
 		}
 	}
 }

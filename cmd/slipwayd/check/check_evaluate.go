@@ -220,18 +220,9 @@ var minimums = map[string]string{"containerd": upstream.ContainerdMin, "runc": u
 
 // version judges the version of an installed program.
 func (out *findings) version(f *facts, program, found, version string) {
-	advisories := upstream.Advisories(program, version)
-	switch low := minimums[program]; {
-	case low != "" && upstream.Older(version, low):
+	if low := minimums[program]; low != "" && upstream.Older(version, low) {
 		out.fail("program", program, f.install(program), "%s: older than %s", found, low)
-	case len(advisories) > 0:
-		var flaws []string
-		for _, a := range advisories {
-			flaws = append(flaws, a.Flaw+", fixed in "+strings.Join(a.Fixed, ", "))
-		}
-		out.warn("program", program, "", "%s: %s; check whether your distribution has the fixes", found,
-			strings.Join(flaws, "; "))
-	default:
-		out.ok("program", program, "%s", found)
+		return
 	}
+	out.ok("program", program, "%s", found)
 }

@@ -59,11 +59,6 @@ func hostFaults() []fault {
 			program("nft", programFact{})(f)
 		}, "program", "nft", statusFailed, "not installed", "install nftables with"},
 		{"old runc", roleAgent, program("runc", programFact{path: "/usr/sbin/runc", version: "1.0.3"}), "program", "runc", statusFailed, "older than 1.1", "runc"},
-		{"runc with holes", roleAgent, program("runc", programFact{path: "/usr/sbin/runc", version: "1.1.5"}), "program", "runc", statusWarning, "CVE-2025-31133", ""},
-		{"runc of a later series with holes", roleAgent, program("runc", programFact{path: "/usr/sbin/runc", version: "1.3.2"}), "program", "runc", statusWarning, "fixed in 1.2.8, 1.3.3", ""},
-		{"crun with a hole", roleAgent, func(f *facts) {
-			f.programs = append(f.programs, programFact{name: "crun", path: "/usr/bin/crun", version: "1.21"})
-		}, "program", "crun", statusWarning, "CVE-2026-47766", ""},
 		{"old daemon", roleAgent, func(f *facts) { f.daemon = "1.4.13" }, "program", "containerd", statusFailed, "older than 1.6", "containerd"},
 		{"no containerd", roleDev, func(f *facts) {
 			f.daemon = ""

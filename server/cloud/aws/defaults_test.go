@@ -48,9 +48,9 @@ func TestNothingIsLeftToAWS(t *testing.T) {
 	const database = " BackupRetentionPeriod=7 StorageEncrypted=true PubliclyAccessible=false AutoMinorVersionUpgrade=true"
 	const cache = " SnapshotRetentionLimit=7 maxmemory-policy=noeviction TransitEncryptionEnabled=true"
 	for kind, values := range map[string]string{
-		"rds-postgres": "EngineVersion=17.2" + database + extended, "rds-mysql": "EngineVersion=8.4.3" + database + extended,
+		"rds-postgres": "EngineVersion=18.1" + database + extended, "rds-mysql": "EngineVersion=8.4.3" + database + extended,
 		"rds-mariadb": "EngineVersion=11.4.3" + database, "elasticache-redis": "EngineVersion=7.1" + cache,
-		"elasticache-valkey": "EngineVersion=8.1" + cache, "elasticache-memcached": "EngineVersion=1.6.22",
+		"elasticache-valkey": "EngineVersion=9.0" + cache, "elasticache-memcached": "EngineVersion=1.6.22",
 		"efs": "Backup=ENABLED",
 	} {
 		withOne(t, kind, "", func(o *one) {

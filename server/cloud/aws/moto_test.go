@@ -99,7 +99,7 @@ func TestAtMoto(t *testing.T) {
 	m.release("R1", all)
 	m.await("db stock cache sessions files jobs news shared", ready)
 
-	m.await("db", func(r *state.ManagedResource) bool { return r.Observed["version"] == "17" })
+	m.await("db", func(r *state.ManagedResource) bool { return r.Observed["version"] == "18" })
 	m.await("cache", func(r *state.ManagedResource) bool { return r.Observed[managed.BackupDays] == "7" })
 	m.await("shared", func(r *state.ManagedResource) bool { return r.Observed[managed.FileBackups] == "true" })
 
