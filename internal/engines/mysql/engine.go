@@ -86,7 +86,9 @@ func (f flavour) abilities() engine.Abilities {
 
 // skipped returns a version with long support that an upgrade of MySQL must not skip, but does; nil for none.
 func skipped(from, to []int) []int {
-	for _, stop := range [][]int{{8, 0}, {8, 4}} {
+	// After 9.7, a version is a year and a month. From 28.4 on, that of April in every second year has long support.
+	year := max(28, from[0]+from[0]%2)
+	for _, stop := range [][]int{{8, 0}, {8, 4}, {9, 7}, {year, 4}, {year + 2, 4}} {
 		n := min(len(from), len(stop))
 		if slices.Compare(from[:n], stop[:n]) < 0 && slices.Compare(to, stop) > 0 {
 			return stop
