@@ -54,7 +54,7 @@ func (e *Engine) complete() map[string]bool {
 		"standbys":     e.Archive.Log == WAL && set(t.Losses),
 		"new password": e.NewPassword.Command != nil || set(t.Logins),
 		"upgrade": e.Dump.Can() && e.Upgrade.Isolate != nil && (!e.Upgrade.TriesSchema || set(t.Schema, t.Obstacles)) &&
-			(!e.Upgrade.HasExtensions || set(t.Extensions, t.Available)),
+			(!e.Upgrade.HasExtensions || set(t.Extensions, t.Available, t.Unused)),
 		"TLS":         e.TLS.Command != nil && len(e.Official) > 0,
 		"pooler":      slices.Contains(e.Options, "pooler"),
 		"connections": set(t.Connections),

@@ -66,6 +66,9 @@ type Tools struct {
 	// Schema is Backup without the rows. Extensions writes "NAME in database DATABASE" for each one in use, and Available
 	// the names of those that the server has. Obstacles writes a line for each kind of data that Backup would leave out.
 	Schema, Extensions, Available, Obstacles string
+	// Unused writes the lines of Extensions for those that the image has created by itself, and that nothing uses. Backup
+	// and Schema leave out the extensions that the variable left_out names, separated by spaces.
+	Unused string
 	// Logins makes the server accept the one or two logins that it reads, and no others of the rack: a password, a space
 	// and a user in each line, the newest first. The other commands keep working.
 	Logins string

@@ -45,6 +45,7 @@ func tools() engine.Tools {
 		Schema:     "no_rows=--schema-only\n" + backup,
 		Extensions: upgrade + "used_extensions",
 		Available:  upgrade + "available_extensions",
+		Unused:     upgrade + "unused_extensions",
 		Obstacles:  upgrade + "obstacles",
 
 		Connections: login + script("postgres_connections.sh"),

@@ -23,40 +23,68 @@ func CheckUpgrade(kind string, from, to Shell) error {
 	if !e.Upgrade.TriesSchema {
 		return nil
 	}
-	if err := checkExtensions(e, from, to); err != nil {
+	leftOut, err := checkExtensions(e, from, to)
+	if err != nil {
 		return err
 	}
 	if err := checkObstacles(e, from); err != nil {
 		return err
 	}
-	if _, err := transfer(from, tools.Schema, to, tools.Replace, kind); err != nil {
+	if _, err := transfer(from, without(leftOut, tools.Schema), to, tools.Replace, kind); err != nil {
 		return fmt.Errorf("the new version does not take its schema: %w", err)
 	}
 	return nil
 }
 
-// checkExtensions returns an error if the new server lacks an extension that the old one uses.
-func checkExtensions(e *engines.Engine, from, to Shell) error {
+// checkExtensions returns an error if the new server lacks an extension that the old one uses. Otherwise it returns the
+// extensions that it lacks, which only the old image wanted.
+func checkExtensions(e *engines.Engine, from, to Shell) (leftOut []string, err error) {
 	if !e.Upgrade.HasExtensions {
-		return nil
+		return nil, nil
 	}
-	used, err := linesOf(from, e.Tools().Extensions)
+	installed, err := linesOf(from, e.Tools().Extensions)
 	if err != nil {
-		return fmt.Errorf("list its extensions: %w", err)
+		return nil, fmt.Errorf("list its extensions: %w", err)
 	}
 	offered, err := linesOf(to, e.Tools().Available)
 	if err != nil {
-		return fmt.Errorf("list the extensions of the new version: %w", err)
+		return nil, fmt.Errorf("list the extensions of the new version: %w", err)
 	}
-	missing := slices.DeleteFunc(used, func(line string) bool {
-		name, _, _ := strings.Cut(line, " in database ")
-		return slices.Contains(offered, name)
-	})
-	if len(missing) > 0 {
-		return fmt.Errorf("the new image lacks the extension %s; drop it, or choose an image that has it with --image",
-			strings.Join(missing, ", and "))
+	missing := slices.DeleteFunc(installed, func(line string) bool { return slices.Contains(offered, extensionIn(line)) })
+	if len(missing) == 0 {
+		return nil, nil
 	}
-	return nil
+	unused, err := linesOf(from, e.Tools().Unused)
+	if err != nil {
+		return nil, fmt.Errorf("list its unused extensions: %w", err)
+	}
+	var needed []string
+	for _, line := range missing {
+		if !slices.Contains(unused, line) {
+			needed = append(needed, line)
+		} else if !slices.Contains(leftOut, extensionIn(line)) {
+			leftOut = append(leftOut, extensionIn(line))
+		}
+	}
+	if len(needed) > 0 {
+		return nil, fmt.Errorf("the new image lacks the extension %s; drop it, or choose an image that has it with --image",
+			strings.Join(needed, ", and "))
+	}
+	return leftOut, nil
+}
+
+// extensionIn returns the name in a line of engine.Tools.Extensions.
+func extensionIn(line string) string {
+	name, _, _ := strings.Cut(line, " in database ")
+	return name
+}
+
+// without returns a script that dumps all but some extensions.
+func without(extensions []string, dump string) string {
+	if len(extensions) == 0 {
+		return dump
+	}
+	return engine.Variable("left_out", strings.Join(extensions, " ")) + dump
 }
 
 // checkObstacles returns an error if a server has data that a dump leaves out.
@@ -89,11 +117,15 @@ func CopyUpgrade(kind string, from, to Shell) (notes string, err error) {
 	if err := checkObstacles(e, from); err != nil {
 		return "", err
 	}
+	leftOut, err := checkExtensions(e, from, to) // again, because the app has run since the first check
+	if err != nil {
+		return "", err
+	}
 	load := tools.Replace
 	if e.Dump.Load == engine.ByReplication { // the two servers cannot reach each other
 		load = tools.Import
 	}
-	had, err := transfer(from, tools.Backup, to, load, kind)
+	had, err := transfer(from, without(leftOut, tools.Backup), to, load, kind)
 	if err != nil {
 		return "", fmt.Errorf("copy its data: %w", err)
 	}
@@ -103,6 +135,9 @@ func CopyUpgrade(kind string, from, to Shell) (notes string, err error) {
 	found, err := scanOutput(to, tools.Backup, kind, had.seed)
 	if err != nil {
 		return "", fmt.Errorf("count the rows in the new version: %w", err)
+	}
+	for _, name := range leftOut {
+		had.notes = append(had.notes, "the unused extension "+name+" is left out, because the new image lacks it")
 	}
 	return strings.Join(had.notes, "; "), found.lacksRows(had)
 }

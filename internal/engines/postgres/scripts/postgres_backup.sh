@@ -25,10 +25,13 @@ WHERE current_database() NOT IN ('postgres', 'template1');
 SELECT format('\connect %I', current_database());
 END
 	mark "contents $options"
-	PGDATABASE=$1 pg_dump --no-tablespaces $no_rows </dev/null || return 1
+	PGDATABASE=$1 pg_dump --no-tablespaces $no_rows $excluded </dev/null || return 1
 	mark properties
 	properties "$1"
 }
+
+excluded=
+for name in ${left_out-}; do excluded="$excluded --exclude-extension=$name"; done
 
 neutral
 begin_backup PostgreSQL
