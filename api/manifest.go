@@ -45,6 +45,8 @@ const (
 	SetPort      ManifestChangeKind = "port"      // Service, Port
 	SetImage     ManifestChangeKind = "image"     // Service, Image
 	SetText      ManifestChangeKind = "text"      // Text, which replaces all
+	// SetResourceImage has the Name and Type of a resource, and its Image or Version.
+	SetResourceImage ManifestChangeKind = "resource_image"
 )
 
 // The kinds of changes that the rack computes from an edited text. They appear only in Held.Edits.
@@ -71,6 +73,8 @@ type ManifestChange struct {
 	Text      string   `json:"text,omitempty" since:"13"`
 	// Keys is a path in the manifest, such as services, web, port.
 	Keys []string `json:"keys,omitempty" since:"14"`
+	// Version is the tag of a resource's image.
+	Version string `json:"version,omitzero" since:"16"`
 }
 
 // ManifestInfo says where the manifest of an app is. That is one place at most.

@@ -46,26 +46,37 @@ func Misfit(next, before *api.ServiceSpec, nextEnv, beforeEnv []string) string {
 	return ""
 }
 
-// imageName and imageTag match what an upgrade may name. They have no lengths, which would take milliseconds to
+// imageName and imageTag match what a command may name. They have no lengths, which would take milliseconds to
 // compile at the start of each command.
 var (
 	imageName = pattern.New(`^[a-z0-9][\w.:/@-]*$`)
 	imageTag  = pattern.New(`^\w[\w.-]*$`)
 )
 
+// CheckVersionOrImage returns an error unless a version is the tag of an image, and an image is the name of one. Each
+// may be empty.
+func CheckVersionOrImage(version, image string) error {
+	switch {
+	case version != "" && !imageTag.MatchString(version) || len(version) > 128:
+		return api.Errorf(api.CodeInvalid, "version %.80q is not the tag of an image, such as 18", version)
+	case image != "" && !imageName.MatchString(image) || len(image) > 255:
+		return api.Errorf(api.CodeInvalid, "%.80q is not the name of an image, such as postgres:18", image)
+	}
+	return nil
+}
+
 // UpgradedImage returns the image that a resource is upgraded to: another one, or its own with a version as the tag.
 func UpgradedImage(spec *api.ServiceSpec, version, image string) (string, error) {
 	name := spec.Name.Resource()
-	switch {
-	case (version == "") == (image == ""):
+	if (version == "") == (image == "") {
 		return "", api.Errorf(api.CodeInvalid, "an upgrade of %s needs either a version or an image", name)
-	case version != "" && !imageTag.MatchString(version) || len(version) > 128:
-		return "", api.Errorf(api.CodeInvalid, "version %.80q is not the tag of an image, such as 18", version)
-	case version != "":
+	}
+	if err := CheckVersionOrImage(version, image); err != nil {
+		return "", err
+	}
+	if version != "" {
 		image, _, _ = strings.Cut(spec.Image, "@")
 		image = strings.TrimSuffix(image, ":"+tag(image)) + ":" + version
-	case !imageName.MatchString(image) || len(image) > 255:
-		return "", api.Errorf(api.CodeInvalid, "%.80q is not the name of an image, such as postgres:18", image)
 	}
 	next := *spec
 	next.Image = image

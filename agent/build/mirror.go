@@ -10,9 +10,12 @@ import (
 	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
 	"slipway/api"
+	"slipway/internal/engines"
+	"slipway/internal/upstream"
 )
 
 // mirror returns the image that some services name, in the app's repository and for the platforms of the rack.
@@ -22,10 +25,37 @@ func (b *Builder) mirror(ctx context.Context, job *Job, services []api.ServiceNa
 		return b.box(ctx, job)
 	}
 	out, err := job.puller.forServices(ctx, services)
-	if err != nil {
-		return out, mirrorError(ctx, fmt.Sprintf("image %.300q", image), err)
+	if err == nil {
+		return out, nil
 	}
-	return out, nil
+	explained := mirrorError(ctx, fmt.Sprintf("image %.300q", image), err)
+	if isRegistryError(err) {
+		if advice := job.puller.adviseHeldImage(ctx, job.service(services[0])); advice != "" {
+			return out, api.Errorf(api.CodeOf(explained), "%w. %s", explained, advice)
+		}
+	}
+	return out, explained
+}
+
+// adviseHeldImage says how a resource whose default image cannot be pulled can use one that was pushed to the rack. It
+// returns "" for other services, and if the rack has no such image.
+func (p *puller) adviseHeldImage(ctx context.Context, spec *api.ServiceSpec) string {
+	e := engines.Of(spec.Resource)
+	if spec.Image != e.Image+":"+e.Version || p.job.Build.Options.OnlyImages() {
+		return ""
+	}
+	repository, _, _ := api.SharedName(spec.Image)                       // a default has a valid name
+	tags, _ := remote.List(rackRepository(repository), p.atRack(ctx)...) // without them, there is no advice
+	tag := upstream.NewestTag(tags)
+	if tag == "" {
+		return ""
+	}
+	command := fmt.Sprintf("slipway resources add %s --version %s", e.Type, tag)
+	if name := spec.ResourceName(); name != e.DefaultName {
+		command += " --name " + string(name)
+	}
+	return fmt.Sprintf("The rack holds %s:%s. To use it for a new resource, run `%s -a %s`, or write "+
+		"`version: %[2]q` in the resource's options in your manifest", e.Image, tag, command, p.job.App)
 }
 
 // forServices pulls the image of services that have the same image name, logins and kept image.

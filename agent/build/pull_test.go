@@ -320,3 +320,26 @@ func TestPullsPreferPushedImagesAndThenTheMirror(t *testing.T) {
 		t.Errorf("the mirror's name for node:22 is %v", got)
 	}
 }
+
+func TestAFailedDefaultImageNamesThePushedOne(t *testing.T) {
+	x := newPullTest(t)
+	x.upstream = roundTrip(func(*http.Request) (*http.Response, error) { return nil, net.ErrClosed })
+	advises := func(image string, want bool) {
+		t.Helper()
+		_, err := x.pull("shop", "database", image)
+		const command = "holds postgres:15. To use it for a new resource, run `slipway resources add postgres --version 15 "
+		if api.CodeOf(err) != api.CodeUnavailable || strings.Contains(err.Error(), command) != want {
+			t.Errorf("%s, with advice %v: %v", image, want, err)
+		}
+	}
+	advises("postgres:18", false)
+	pushed := someImage()
+	for _, tag := range []string{"latest", "15", "15.14"} {
+		if err := remote.Write(rackRepository("library/postgres").Tag(tag), pushed, remote.WithTransport(x.rack)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	advises("postgres:18", true)
+	advises("postgres:16", false) // the user has chosen it
+	x.gets("shop", "database", "postgres:15", pushed)
+}

@@ -49,6 +49,38 @@ func TestTheRackHoldsTheManifestOfAnImage(t *testing.T) {
 	})
 }
 
+func TestAResourceIsAddedWithAVersionOrAnImage(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		r.must(r.CreateApp(r.ctx, "shop"))
+		r.types("slipway resources add postgres -a shop")
+		r.types("slipway resources add postgres --version 15 -a shop") // it has never been live
+		r.types("slipway deploy --image app --port 3000 -a shop")
+		r.types("slipway resources add redis --image mirror.test/redis:8.0 -a shop")
+		r.types("slipway resources add mysql --name old --version 8.0 -a shop")
+		for name, image := range map[string]string{
+			"database": "postgres:15", "redis": "mirror.test/redis:8.0", "old": "mysql:8.0",
+		} {
+			r.types("slipway resources info "+name+" -a shop", image)
+		}
+		for flags, want := range map[string]string{
+			"postgres --version 16": "has a resource database already", "s3 --version 2": "part of Slipway",
+			"valkey --version 9 --image valkey": "either a version or an image", "valkey --version a/b": "not the tag",
+			"valkey --image A": "not the name of an image",
+		} {
+			_, err := r.tries("slipway resources add " + flags + " -a shop")
+			r.refused(err, want)
+		}
+
+		for file, text := range map[string]string{"convox.yml": bare(1, ""), "compose.yaml": composedApp} {
+			app := strings.Split(file, ".")[0]
+			r.deployFile(api.AppName(app), file, text)
+			lines, err := r.tries("slipway resources add mysql --version 8.0 -a " + app)
+			r.refused(err, "nothing was changed")
+			r.mentions("the lines", lines, `version: "8.0"`)
+		}
+	})
+}
+
 // TestAManifestInTheSourceIsTheOnlyOne: the rack shows what to add there, and gives up its own when a source has one.
 func TestAManifestInTheSourceIsTheOnlyOne(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {

@@ -48,6 +48,8 @@ func Check(c api.ManifestChange) error {
 	switch c.Kind {
 	case api.AddResource:
 		return api.CheckName("resource", string(ResourceName(c)))
+	case api.SetResourceImage:
+		return checkResourceImage(c)
 	case api.AddVolume:
 		if !path.IsAbs(c.Path) || path.Clean(c.Path) == "/" || strings.Contains(c.Path, ":") {
 			return api.Errorf(api.CodeInvalid, "%.100q is no path for a volume; write one such as /data", c.Path)
@@ -79,6 +81,8 @@ func (d *document) change(c api.ManifestChange) error {
 	switch c.Kind {
 	case api.AddResource:
 		return d.addResource(string(ResourceName(c)), c.Type)
+	case api.SetResourceImage:
+		return d.setResourceImage(c)
 	case api.AddVariables:
 		for _, name := range c.Variables {
 			d.add(d.root, "environment", name)

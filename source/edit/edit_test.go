@@ -18,6 +18,24 @@ services:
     build: .
 `
 
+// TestAChosenVersionOutlastsTheSource: the source asks for the database, and the user for its version.
+func TestAChosenVersionOutlastsTheSource(t *testing.T) {
+	t.Parallel()
+	const derived = "services:\n  web:\n    resources: [database]\nresources:\n  database:\n    type: postgres\n"
+	add := api.ManifestChange{Kind: api.AddResource, Type: "postgres"}
+	version := api.ManifestChange{Kind: api.SetResourceImage, Type: "postgres", Version: "15"}
+	held, err := edit.Change(api.Held{Manifest: derived, Derived: derived}, add, version)
+	if err == nil {
+		held, _, err = edit.Rebase(held, derived+"    options: {mem: 512}\n")
+	}
+	if err != nil || !strings.Contains(held.Manifest, `version: "15"`) || !strings.Contains(held.Manifest, "mem: 512") {
+		t.Errorf("%v:\n%s", err, held.Manifest)
+	}
+	if _, err := edit.Apply(derived+"    image: own\n", version); api.CodeOf(err) != api.CodeInvalid {
+		t.Errorf("a version beside an image gives %v", err)
+	}
+}
+
 func TestApply(t *testing.T) {
 	t.Parallel()
 	got, err := edit.Apply(twoServices,

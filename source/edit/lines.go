@@ -70,7 +70,7 @@ func FromCompose(file, manifest string) bool {
 func ComposeLines(manifest string, services []api.ServiceName, changes ...api.ManifestChange) (string, error) {
 	var resources, others []api.ManifestChange
 	for _, c := range changes {
-		if c.Kind == api.AddResource {
+		if c.Kind == api.AddResource || c.Kind == api.SetResourceImage {
 			resources = append(resources, c)
 		} else {
 			others = append(others, c)

@@ -135,7 +135,7 @@ func (s CLI) changeManifest(
 }
 
 // changeCommand returns a command that changes the manifest of an app once for each of its arguments.
-func (s CLI) changeCommand(v shell.Command, change func(arg string) api.ManifestChange) *cobra.Command {
+func (s CLI) changeCommand(v shell.Command, change func(arg string) []api.ManifestChange) *cobra.Command {
 	p := PromoteFlags{}
 	v.Long += "\n\n" +
 		"If the rack stores the app's manifest, as it does for an app without a manifest\n" +
@@ -145,7 +145,7 @@ func (s CLI) changeCommand(v shell.Command, change func(arg string) api.Manifest
 	v.Run = s.OnApp(func(ctx context.Context, c shell.Call) error {
 		var changes []api.ManifestChange
 		for _, arg := range c.Args {
-			changes = append(changes, change(arg))
+			changes = append(changes, change(arg)...)
 		}
 		return s.changeManifest(ctx, c.Rack, c.App, p, changes...)
 	})
@@ -160,17 +160,26 @@ func resourceTypesHelp() string {
 }
 
 func (s CLI) addResourceCommand() *cobra.Command {
-	name := ""
+	var name, version, image string
 	c := s.changeCommand(shell.Command{
 		Use: "add TYPE", Short: "Add a database, cache, bucket or mailbox", Args: shell.Between(1, 1),
 		Long: "Add a resource, such as a database, to the app. Every service gets the\n" +
 			"resource's URL in an environment variable named after the resource, such as\n" +
 			"DATABASE_URL or REDIS_URL.\n\n" +
 			resourceTypesHelp(),
-		Example: "  slipway resources add postgres\n  slipway resources add redis --name cache",
-	}, func(kind string) api.ManifestChange {
-		return api.ManifestChange{Kind: api.AddResource, Type: kind, Name: api.ResourceName(name)}
+		Example: "  slipway resources add postgres\n  slipway resources add redis --name cache\n" +
+			"  slipway resources add postgres --version 17\n  slipway resources add postgres --image pgvector/pgvector:pg18",
+	}, func(kind string) []api.ManifestChange {
+		add := api.ManifestChange{Kind: api.AddResource, Type: kind, Name: api.ResourceName(name)}
+		if version == "" && image == "" {
+			return []api.ManifestChange{add}
+		}
+		return []api.ManifestChange{
+			add, {Kind: api.SetResourceImage, Type: kind, Name: add.Name, Version: version, Image: image},
+		}
 	})
+	c.Flags().StringVar(&version, "version", "", "tag of the type's image, such as 17 (default: the rack's default)")
+	c.Flags().StringVar(&image, "image", "", "image to run instead of the type's image")
 	c.Flags().StringVarP(&name, "name", "n", "",
 		"name of the resource (default: database for SQL, files for a bucket, mail for a mailbox, else the type)")
 	return c
@@ -187,8 +196,8 @@ func (s CLI) addVolumeCommand() *cobra.Command {
 			"The image's own files at PATH are copied only once: later deployments do not\n" +
 			"update them.",
 		Example: "  slipway volumes add /app/uploads\n  slipway volumes add /app/uploads --service worker",
-	}, func(path string) api.ManifestChange {
-		return api.ManifestChange{Kind: api.AddVolume, Service: api.ServiceName(service), Path: path}
+	}, func(path string) []api.ManifestChange {
+		return []api.ManifestChange{{Kind: api.AddVolume, Service: api.ServiceName(service), Path: path}}
 	})
 	c.Flags().StringVarP(&service, "service", "s", "", "service to add the volume to (default: the first service)")
 	return c
