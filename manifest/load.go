@@ -53,9 +53,12 @@ type Options struct {
 	// Deployed are the releases of the app that were deployed, the one in force first. A service keeps the volumes that
 	// it has there, even if a new app would get others from the same manifest. See Manifest.CheckNew.
 	Deployed []*api.Release
-	// KeptDefaults has the default images that existing resources and poolers started with, by service. They keep them
-	// unless the manifest names an image or a version. Any other gets the current default.
+	// KeptDefaults has the images of existing resources and poolers, by service. They keep an image that differs from
+	// the default only in its tag, unless the manifest names an image or a version. Any other gets the default.
 	KeptDefaults map[api.ServiceName]string
+	// DefaultTag returns the tag that the rack gives a new resource of a repository, such as postgres. If it is nil or
+	// returns "", the tag is the usual one.
+	DefaultTag func(repository string) string
 }
 
 // ConvoxFile is the name of the manifest that Convox reads.

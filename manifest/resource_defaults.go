@@ -1,7 +1,10 @@
 package manifest
 
 import (
+	"cmp"
+
 	"slipway/api"
+	"slipway/internal/engines"
 	"slipway/internal/upstream"
 	"slipway/manifest/internal/tree"
 )
@@ -9,10 +12,18 @@ import (
 // defaultImage returns the image of a resource or pooler for which the manifest names none. tag is the current
 // default.
 func (l *loader) defaultImage(service api.ServiceName, repository, tag string) string {
-	if kept := l.options.KeptDefaults[service]; upstream.DefaultOf(kept) == repository {
+	if kept := l.options.KeptDefaults[service]; upstream.RepositoryOf(kept) == repository {
 		return kept
 	}
 	return repository + ":" + tag
+}
+
+// defaultTag returns the tag of a new resource. The client programs for one at AWS must match the version there.
+func (l *loader) defaultTag(r *Resource, e *engines.Engine) string {
+	if l.options.DefaultTag == nil || r.Managed != "" {
+		return e.Version
+	}
+	return cmp.Or(l.options.DefaultTag(e.Image), e.Version)
 }
 
 // LeavesImages reports for which resources and poolers a manifest names neither an image nor a version. Their services

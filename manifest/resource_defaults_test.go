@@ -17,7 +17,8 @@ func TestWhichDefaultImageAResourceGets(t *testing.T) {
 		"a new one":                   {want: current},
 		"an existing one":             {kept: former, want: former},
 		"it had another type":         {kept: "postgres:17", want: current},
-		"it had an image of its own":  {kept: "postgis/postgis:16-3.4", want: current},
+		"it had another tag":          {kept: "postgis/postgis:16-3.4", want: "postgis/postgis:16-3.4"},
+		"it had an image of its own":  {kept: "own/postgis:16", want: current},
 		"the manifest names a tag":    {keys: "options: {version: 16-3.4}", kept: former, want: "postgis/postgis:16-3.4"},
 		"the manifest names an image": {keys: "image: own", kept: former, want: "own"},
 	} {

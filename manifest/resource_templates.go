@@ -38,7 +38,7 @@ func (l *loader) imageOf(r *Resource, b *engines.Engine) string {
 	case !b.BuiltIn() && r.version() != "":
 		return cmp.Or(r.Image, b.Image+":"+r.version())
 	case !b.BuiltIn():
-		return cmp.Or(r.Image, l.defaultImage(r.StoredName().Service(), b.Image, b.Version))
+		return cmp.Or(r.Image, l.defaultImage(r.StoredName().Service(), b.Image, l.defaultTag(r, b)))
 	case r.Image != "":
 		l.NotActing(r.node.Get("image").Path)
 		l.Instead(r.node.Get("image").Path, "the rack brings the server for this type")

@@ -148,7 +148,7 @@ await_hello() {
 	done
 }
 
-push_shop_images() {
+push_base_images() {
 	for image in golang postgres redis; do
 		[ -n "$changed" ] || [ ! -e "$dir/$image.pushed" ] || continue
 		if said=$(GOROOT=$("$go" env GOROOT) slipwayd image push --dir "$dir" $image 2>&1); then
@@ -182,9 +182,9 @@ step 4 "Deploying examples/hello"
 await_hello
 echo "      hello answers at $(url)"
 
-step 5 "Preparing examples/shop: its base images, and slipbox for buckets and mail"
+step 5 "Preparing images of Go, Postgres and Redis, and slipbox for buckets and mail"
 start_build ./cmd/slipbox
-push_shop_images
+push_base_images
 finish_build
 
 [ -z "$warnings" ] || printf '\n%s\n%s\n' "Warning: other apps may not work until you fix this:" "$warnings" >&2
@@ -198,4 +198,7 @@ Try next:
   bin/slipway scale web --count 3 -a hello && bin/slipway ps -a hello
   bin/slipway env set GREETING=hi --promote -a hello && bin/slipway why web -a hello
   bin/slipway deploy examples/shop    # a page, a worker and a timer with postgres, redis, a bucket and mail
+
+To use slipway in the directory of your own app:
+  export PATH="$PWD/bin:\$PATH"
 TXT

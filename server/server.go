@@ -66,7 +66,8 @@ import (
 // Config configures a Server.
 type Config struct {
 	Dir string // the data directory
-	// Development means that the rack is for trying things out, so nobody is told that it has no backup bucket.
+	// Development means that the rack is for trying things out, so nobody is told that it has no backup bucket, and new
+	// resources default to the images that were pushed to it.
 	Development bool
 	// Bootstrap creates a new rack, which the fields from Rack on describe. Join lists servers of an existing rack,
 	// and Token is the join token for it. Both are for an empty data directory.
@@ -338,7 +339,7 @@ func (s *Server) newControl() *control.Server {
 		Store: s.store, Keyring: s.keyring, Objects: sourceFiles{s.sources, s}, Agents: tunnels{s},
 		Callers: callers{}, As: actAs, Scheduler: Planner{}, Rand: randomSeed, Now: time.Now, Log: s.cfg.Log,
 		Spread: nextSpread,
-		Epoch:  s.epoch, NeedsBucket: !s.cfg.Development,
+		Epoch:  s.epoch, NeedsBucket: !s.cfg.Development, Development: s.cfg.Development,
 		Version: s.cfg.Version, AllowPrivileged: s.cfg.AllowPrivileged, Servers: s.store.Servers, Members: s,
 		SpreadImage: s.spreadImage, CopyImage: images{s.registry}.copy, Backup: s.Backup,
 		ReadStore: s.readStore, ImageEnv: s.registry.Env, ImageVolumes: s.registry.Volumes,

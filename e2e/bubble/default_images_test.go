@@ -21,6 +21,8 @@ type geoImages struct{ database, pooler string }
 var (
 	formerGeo  = geoImages{"postgis/postgis:17-3.5", "edoburu/pgbouncer:v1.24.1-p1"}
 	currentGeo = geoImages{upstream.DefaultImage("postgis/postgis"), upstream.DefaultImage(upstream.Pooler)}
+	// A pooler has no data, so a deployment gives it the current image.
+	deployedGeo = geoImages{formerGeo.database, currentGeo.pooler}
 )
 
 const withoutGeo = "services: {web: {image: web, port: 8080}}\n"
@@ -97,19 +99,23 @@ func (r *rack) runsGeo(app api.AppName, want geoImages) (processes [2]api.Proces
 
 func TestDeploymentsKeepDefaultImages(t *testing.T) {
 	withFormerDefaults(t, func(r *rack) {
-		before := r.runsGeo("shop", formerGeo)
+		images, before := formerGeo, r.runsGeo("shop", formerGeo)
 		keeps := func(after string) {
 			t.Helper()
-			if now := r.runsGeo("shop", formerGeo); now != before {
+			if now := r.runsGeo("shop", images); now != before {
 				t.Errorf("%s has replaced %s by %s", after, before, now)
 			}
 		}
-		succeeded(r, r.deploy("shop", geoApp("geo", "")))
-		keeps("a deployment")
+		r.restartServer()
+		keeps("a restart of the server")
 		succeeded(r, r.set("shop", map[string]string{"VERSION": "two"}))
 		keeps("a change of the environment")
 		r.types("slipway releases rollback v1 -a shop")
 		keeps("a rollback")
+
+		succeeded(r, r.deploy("shop", geoApp("geo", "")))
+		images, before[1] = deployedGeo, r.runsGeo("shop", deployedGeo)[1]
+		keeps("a deployment")
 
 		succeeded(r, r.deploy("staging", geoApp("geo", "")))
 		r.runsGeo("staging", currentGeo)
@@ -124,7 +130,7 @@ func TestDeploymentsKeepDefaultImages(t *testing.T) {
 		keeps("an imported build")
 
 		succeeded(r, r.deploy("shop", geoApp("maps", "renamedFrom: geo")))
-		r.runsGeo("shop", formerGeo)
+		r.runsGeo("shop", deployedGeo)
 	})
 }
 
@@ -133,17 +139,17 @@ func TestCopiesOfAnAppKeepDefaultImages(t *testing.T) {
 		r.types("slipway apps clone shop --name staging")
 		r.runsGeo("staging", formerGeo)
 		succeeded(r, r.deploy("staging", geoApp("geo", "")))
-		r.runsGeo("staging", formerGeo)
+		r.runsGeo("staging", deployedGeo)
 		r.remove("staging")
 
 		r.remove("shop")
 		r.types("slipway apps undelete shop")
 		succeeded(r, r.deploy("shop", geoApp("geo", "")))
-		r.runsGeo("shop", formerGeo)
+		r.runsGeo("shop", deployedGeo)
 
 		r.types("slipway apps rename shop staging")
 		succeeded(r, r.deploy("staging", geoApp("geo", "")))
-		r.runsGeo("staging", formerGeo)
+		r.runsGeo("staging", deployedGeo)
 	})
 }
 
@@ -151,7 +157,7 @@ func TestKeptDataKeepsItsDefaultImage(t *testing.T) {
 	withFormerDefaults(t, func(r *rack) {
 		succeeded(r, r.deployAnyway("shop", withoutGeo))
 		succeeded(r, r.deploy("shop", geoApp("geo", "")))
-		r.runsGeo("shop", geoImages{formerGeo.database, currentGeo.pooler}) // a pooler has no data
+		r.runsGeo("shop", deployedGeo)
 
 		succeeded(r, r.deployAnyway("shop", withoutGeo))
 		time.Sleep(time.Minute) // virtual time, in which the database stops
@@ -165,15 +171,54 @@ func TestKeptDataKeepsItsDefaultImage(t *testing.T) {
 func TestStatusMentionsAnEndOfSupport(t *testing.T) {
 	withFormerDefaults(t, func(r *rack) {
 		upgrade := "slipway resources upgrade geo --image " + currentGeo.database + " -a shop"
-		option := "poolerImage: " + currentGeo.pooler
-		r.types("slipway status", "Nothing is wrong", upgrade, option)
-		r.types("slipway status -a shop", "Nothing is wrong", upgrade, option)
+		const update = "The app's next deployment updates it."
+		r.types("slipway status", "Nothing is wrong", upgrade, update)
+		r.types("slipway status -a shop", "Nothing is wrong", upgrade, update)
 
-		succeeded(r, r.deploy("shop", strings.Replace(geoApp("geo", ""), "pooler: true", "pooler: true, "+option, 1)))
-		succeeded(r, r.deploy("shop", geoApp("geo", ""))) // the option is needed only once
-		r.runsGeo("shop", geoImages{formerGeo.database, currentGeo.pooler})
+		chosen := "pooler: true, poolerImage: '" + formerGeo.pooler + "'"
+		succeeded(r, r.deploy("shop", strings.Replace(geoApp("geo", ""), "pooler: true", chosen, 1)))
+		r.runsGeo("shop", formerGeo)
+		r.types("slipway status", "poolerImage: "+currentGeo.pooler)
+
+		succeeded(r, r.deploy("shop", geoApp("geo", "")))
+		r.runsGeo("shop", deployedGeo)
 		if said, err := r.tries("slipway status"); err != nil || strings.Contains(said, "pooler") {
 			t.Errorf("status after the update of the pooler: %v\n%s", err, said)
 		}
+	})
+}
+
+// TestAPoolerKeepsAPushedImage: a rack without a registry could not get the current default.
+func TestAPoolerKeepsAPushedImage(t *testing.T) {
+	withFormerDefaults(t, func(r *rack) {
+		r.must(r.PushImage(r.ctx, []string{formerGeo.pooler}, strings.NewReader(r.imageOf(formerGeo.pooler))))
+		before := r.runsGeo("shop", formerGeo)
+		succeeded(r, r.deploy("shop", geoApp("geo", "")))
+		if now := r.runsGeo("shop", formerGeo); now != before {
+			t.Errorf("a deployment has replaced %s by %s", before, now)
+		}
+		r.must(r.PushImage(r.ctx, []string{currentGeo.pooler}, strings.NewReader(r.imageOf(currentGeo.pooler))))
+		succeeded(r, r.deploy("shop", geoApp("geo", "")))
+		r.runsGeo("shop", deployedGeo)
+	})
+}
+
+func TestAPromotionUpdatesThePooler(t *testing.T) {
+	withFormerDefaults(t, func(r *rack) {
+		succeeded(r, r.deploy("staging", geoApp("geo", "")))
+		r.types(promoteStaging)
+		r.runsGeo("shop", deployedGeo)
+	})
+}
+
+// TestAResourceKeepsItsTag: without a version in the manifest, it does not move to the default.
+func TestAResourceKeepsItsTag(t *testing.T) {
+	inBubble(t, []string{"n1"}, func(r *rack) {
+		const app = "resources: {db: {type: postgres%s}}\nservices: {web: {image: web, port: 8080, resources: [db]}}\n"
+		succeeded(r, r.deploy("shop", fmt.Sprintf(app, ", options: {version: 15}")))
+		succeeded(r, r.deploy("shop", fmt.Sprintf(app, "")))
+		succeeded(r, r.deploy("blog", fmt.Sprintf(app, "")))
+		r.types("slipway resources info db -a shop", "postgres:15")
+		r.types("slipway resources info db -a blog", "postgres:18")
 	})
 }

@@ -78,12 +78,10 @@ func TestAnUpgradeKeepsDefaultImages(t *testing.T) {
 	present := programs.Need(t)
 	r := startWith(t, rig.Config{Place: rig.InOneProcess, Bin: programs.Released(t, "0.5.0").Programs(t)})
 	r.BaseImages("postgres", "pgbouncer", "busybox")
-	for _, name := range []string{"postgres:17", oldGeo, newGeo} {
+	for _, name := range []string{"postgres:17", "postgres:18", oldGeo, newGeo} {
 		r.pushStandIn("library/postgres:15", name, "postgres")
 	}
-	for _, name := range []string{oldPooler, newPooler} {
-		r.pushStandIn("library/pgbouncer", name, "pgbouncer")
-	}
+	r.pushStandIn("library/pgbouncer", oldPooler, "pgbouncer") // the pooler keeps it while the rack has no other
 	r.mustDeployText("shop", onDefaultImages)
 	r.awaitInWeb("shop", `psql "$GEO_URL" -c "CREATE TABLE IF NOT EXISTS places AS SELECT 'harbour' AS name"`, "SELECT 1")
 
@@ -105,12 +103,13 @@ func TestAnUpgradeKeepsDefaultImages(t *testing.T) {
 	keeps("a change of the environment")
 	r.Must("releases", "rollback", "v1", "-a", "shop")
 	keeps("a rollback to the release of 0.5.0")
+	r.checkStandIn("shop", "resource-database", "postgres:17")
 	r.checkStandIn("shop", "resource-geo", oldGeo)
 	r.checkStandIn("shop", "resource-database-pool", oldPooler)
 	r.Await("a healthy status with notes", time.Minute, func() (string, bool) {
 		said, code := r.Slipway("status", "-a", "shop")
 		return said, code == 0 && strings.Contains(said, "slipway resources upgrade geo --image "+newGeo) &&
-			strings.Contains(said, "poolerImage: "+newPooler)
+			strings.Contains(said, "push "+newPooler)
 	})
 
 	r.Must("apps", "clone", "shop", "--name", "copy", "--with-data")
@@ -118,7 +117,15 @@ func TestAnUpgradeKeepsDefaultImages(t *testing.T) {
 	r.awaitInWeb("copy", `psql "$GEO_URL" -Atc "SELECT name FROM places"`, "harbour")
 	keeps("a clone")
 
+	r.pushStandIn("library/pgbouncer", newPooler, "pgbouncer")
+	r.mustDeployText("shop", onDefaultImages)
+	r.Await("one pooler with the new image", time.Minute, func() (string, bool) {
+		said, _ := r.Slipway("exec", "resource-database-pool", "-a", "shop", "--", "cat", "/name")
+		return said, said == newPooler
+	})
+
 	r.mustDeployText("fresh", strings.Replace(onDefaultImages, "shop.example", "fresh.example", 1))
+	r.checkStandIn("fresh", "resource-database", "postgres:18")
 	r.checkStandIn("fresh", "resource-geo", newGeo)
 	r.checkStandIn("fresh", "resource-database-pool", newPooler)
 }

@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 
+	"slipway/api"
 	"slipway/server/auth/logins"
 	"slipway/server/builds"
 	"slipway/server/clones"
@@ -68,7 +69,8 @@ func (s *Server) connect() {
 	s.releases = releases.New(releases.Config{
 		Store: c.Store, Secrets: s.secrets, Now: c.Now, Log: c.Log,
 		AllowPrivileged: c.AllowPrivileged, ImageEnv: c.ImageEnv, ImageVolumes: c.ImageVolumes,
-		SwitchLosses: s.switchLosses,
+		SwitchLosses: s.switchLosses, Development: c.Development,
+		SharedImages: func(ctx context.Context) ([]api.SharedImage, error) { return s.ListImages(ctx, nil) },
 	})
 	s.content = &builds.Content{
 		Objects: c.Objects, Images: c.Images, SpreadImage: c.SpreadImage, CopyImage: c.CopyImage, Log: c.Log,

@@ -26,6 +26,7 @@ func (mk *Maker) optionsFor(app api.AppName, o manifest.Options) manifest.Option
 	o.Running = RunningResources(mk.cfg.Store.View(), app)
 	o.Deployed = deployedReleases(mk.cfg.Store.View(), app)
 	o.KeptDefaults = KeptDefaults(mk.cfg.Store.View(), app)
+	o.DefaultTag = mk.defaultTags()
 	if isPreview(mk.cfg.Store.View(), app) {
 		o.AllowPrivileged, o.AWS = false, false
 	}

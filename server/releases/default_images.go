@@ -6,6 +6,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"strings"
 
 	"slipway/api"
 	"slipway/internal/engines"
@@ -14,13 +15,14 @@ import (
 	"slipway/raftstore/state"
 )
 
-// Default images change between versions of Slipway, but a resource or pooler keeps the one that it started with. That
-// needs no record of its own, because builds, releases and backups name their images.
+// Default images change between versions of Slipway and differ between racks, but a resource whose manifest names no
+// image keeps the tag that it has. That needs no record of its own, because builds, releases and backups name their
+// images. Here, a default image is one with any tag of a type's usual repository.
 
 // imageNames has the names of images by service, as manifest.Options.KeptDefaults does.
 type imageNames = map[api.ServiceName]string
 
-// withDefaultsOf returns a copy of names in which those services that have a default image, past or present, keep it.
+// withDefaultsOf returns a copy of names in which those services that have a default image keep it.
 func withDefaultsOf(names imageNames, services []api.ServiceSpec) imageNames {
 	all := imageNames{}
 	maps.Copy(all, names)
@@ -33,7 +35,7 @@ func withDefaultsOf(names imageNames, services []api.ServiceSpec) imageNames {
 }
 
 func hasDefaultImage(spec *api.ServiceSpec) bool {
-	return (spec.Resource != "" || spec.PoolerOf != "") && upstream.DefaultOf(spec.Image) != ""
+	return (spec.Resource != "" || spec.PoolerOf != "") && upstream.RepositoryOf(spec.Image) != ""
 }
 
 // KeptDefaults returns the default images of the resources and poolers that an app runs, and of the removed resources
@@ -108,25 +110,35 @@ func leftToRack(b *api.Build) iter.Seq2[*api.ServiceSpec, api.ServiceName] {
 	}
 }
 
-// DefaultImages returns the names of the default images in a build, for its archive.
-func DefaultImages(b *api.Build) map[api.ServiceName]string { return withDefaultsOf(nil, b.Services) }
+// DefaultImages returns the names of the default images in a build, for its archive. The image with the client
+// programs of a resource at AWS becomes its server if it moves into the rack.
+func DefaultImages(b *api.Build) map[api.ServiceName]string {
+	names := withDefaultsOf(nil, b.Services)
+	for i := range b.Services {
+		spec := &b.Services[i]
+		if own, isClient := strings.CutSuffix(string(spec.Name), api.ClientImage); isClient {
+			names[api.ServiceName(own)] = spec.Image
+		}
+	}
+	return names
+}
 
 // NameImportedDefaults gives the resources and poolers of an imported build the names of the images that came with it.
 // names is the result of DefaultImages at the export. Up to version 0.5, archives had none.
 func NameImportedDefaults(b *api.Build, images map[api.ServiceName]api.Image, names map[api.ServiceName]string) {
 	for spec, plain := range leftToRack(b) {
-		repository, name := upstream.DefaultOf(spec.Image), cmp.Or(names[plain], names[spec.Name])
+		repository, name := upstream.RepositoryOf(spec.Image), cmp.Or(names[plain], names[spec.Name])
 		if names == nil {
 			name = upstream.FirstDefault(repository)
 		}
-		if images[spec.Name].Digest != "" && upstream.DefaultOf(name) == repository {
+		if images[spec.Name].Digest != "" && upstream.RepositoryOf(name) == repository {
 			spec.Image = name
 		}
 	}
 }
 
 // KeepOwnDefaults changes a build that came from elsewhere, and its images, so that the app's resources and poolers
-// keep their own default images.
+// keep their own default images. A pooler takes the current default if the build brings it.
 func KeepOwnDefaults(v *state.View, b *api.Build, images map[api.ServiceName]api.Image) {
 	a, ok := v.App(b.App)
 	if !ok || len(deployedTo(v, a)) == 0 && len(v.Volumes(a.Name)) == 0 { // a new clone takes what it is given
@@ -135,7 +147,8 @@ func KeepOwnDefaults(v *state.View, b *api.Build, images map[api.ServiceName]api
 	kept := KeptDefaults(v, a.Name)
 	for spec := range leftToRack(b) {
 		own := kept[spec.Name]
-		if own == spec.Image || upstream.DefaultOf(own) != upstream.DefaultOf(spec.Image) {
+		updatesPooler := spec.Image == upstream.DefaultImage(upstream.Pooler) && images[spec.Name].Digest != ""
+		if own == spec.Image || updatesPooler || upstream.RepositoryOf(own) != upstream.RepositoryOf(spec.Image) {
 			continue
 		}
 		if image := imageCalled(v, a, spec.Name, own); image.Digest != "" {
@@ -175,13 +188,22 @@ func EndsOfSupport(v *state.View, a *api.App) (notes []string) {
 			continue
 		}
 		if database, pools := v.Spec(r.ID, spec.PoolerOf); pools {
-			notes = append(notes, fmt.Sprintf("The pooler of resource %s "+ended+" To update it, add `poolerImage: %s` to "+
-				"the resource's options and deploy.", database.ResourceName(), image, end.Since,
-				upstream.DefaultImage(end.Repository)))
+			notes = append(notes, fmt.Sprintf("The pooler of resource %s "+ended+" %s", database.ResourceName(), image,
+				end.Since, poolerAdvice(v, r, spec)))
 			continue
 		}
 		notes = append(notes, fmt.Sprintf("Resource %s "+ended+" To upgrade it, run: slipway resources upgrade %[1]s "+
 			"--image %[4]s -a %[5]s", spec.ResourceName(), image, end.Since, upstream.DefaultImage(end.Repository), a.Name))
 	}
 	return notes
+}
+
+// poolerAdvice says how the pooler of a release gets the default image.
+func poolerAdvice(v *state.View, r *api.Release, pooler *api.ServiceSpec) string {
+	current := upstream.DefaultImage(upstream.Pooler)
+	database, _ := v.Spec(r.ID, pooler.PoolerOf) // the caller has found it
+	if !manifest.LeavesImages(r.Manifest)[database.ResourceName().Service().Pooler()] || mirrorsDockerHub(v) {
+		return fmt.Sprintf("To update it, set `poolerImage: %s` in the resource's options and deploy.", current)
+	}
+	return fmt.Sprintf("The app's next deployment updates it. If you push images to the rack, push %s first.", current)
 }

@@ -27,6 +27,10 @@ type Config struct {
 	ImageEnv func(ctx context.Context, repo, digest string) ([]string, error)
 	// ImageVolumes returns the volumes that an image declares, sorted by path and without names. It may be nil.
 	ImageVolumes func(ctx context.Context, image api.Image) ([]api.Volume, error)
+	// SharedImages lists the images that were pushed to the rack. It may be nil.
+	SharedImages func(ctx context.Context) ([]api.SharedImage, error)
+	// Development means that new resources default to the images that were pushed to the rack.
+	Development bool
 	// SwitchLosses asks a database what it would lose if a standby took over, one sentence each. It may be nil.
 	SwitchLosses func(ctx context.Context, v *state.View, database api.ServiceKey) []string
 }
