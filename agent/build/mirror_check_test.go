@@ -107,7 +107,7 @@ func onlyLayers(send func(http.ResponseWriter, []byte)) func(http.ResponseWriter
 func TestAnInterruptedDownloadIsNotALostServer(t *testing.T) {
 	need.Time(t)
 	t.Parallel()
-	origin, _ := upstream(t)
+	origin, _ := upstreamWithRedis(t)
 	cut := func(w http.ResponseWriter, b []byte) {
 		w.Header().Set("Content-Length", strconv.Itoa(len(b)))
 		w.Write(b[:min(len(b), 2000)]) // enough for the configuration
@@ -125,7 +125,7 @@ func TestAnInterruptedDownloadIsNotALostServer(t *testing.T) {
 
 func TestMirrorNoticesALostServer(t *testing.T) {
 	t.Parallel()
-	origin, _ := upstream(t)
+	origin, _ := upstreamWithRedis(t)
 	gone := roundTrip(func(*http.Request) (*http.Response, error) { return nil, errors.New("no route to host") })
 	refusing := func(code string) http.RoundTripper {
 		registry := newFakeRegistry().handler

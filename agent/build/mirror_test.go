@@ -58,8 +58,8 @@ func newFakeRegistry() *fakeRegistry {
 	return &fakeRegistry{handler: memory.New(memory.Logger(log.New(io.Discard, "", 0)))}
 }
 
-// upstream returns a registry with the image docker.io/library/redis:7.
-func upstream(t *testing.T) (*fakeRegistry, v1.Image) {
+// upstreamWithRedis returns a registry with the image docker.io/library/redis:7.
+func upstreamWithRedis(t *testing.T) (*fakeRegistry, v1.Image) {
 	t.Helper()
 	img, err := random.Image(3000, 2)
 	if err != nil {
@@ -110,7 +110,7 @@ func change(next http.Handler, path string, answer func(w http.ResponseWriter, r
 
 func TestMirrorCopiesByDigest(t *testing.T) {
 	t.Parallel()
-	up, img := upstream(t)
+	up, img := upstreamWithRedis(t)
 	rack := newFakeRegistry()
 	want, err := img.Digest()
 	if err != nil {
@@ -212,7 +212,7 @@ func TestMirrorRefusesLies(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			up, _ := upstream(t)
+			up, _ := upstreamWithRedis(t)
 			up.handler = change(up.handler, c.path, c.answer)
 			rack := newFakeRegistry()
 			_, err := copyImage(t.Context(), &Job{App: "hello"}, "redis:7", rack, externalTransport{RoundTripper: up})
@@ -262,7 +262,7 @@ func TestMirrorErrorsTellWhatToDo(t *testing.T) {
 // used when the registry of the image is not available.
 func TestMirrorUsesAnEarlierCopy(t *testing.T) {
 	t.Parallel()
-	up, _ := upstream(t)
+	up, _ := upstreamWithRedis(t)
 	rack, job := newFakeRegistry(), &Job{App: "hello"}
 	if _, err := earlierCopy(t.Context(), job, "redis:7", rack); err == nil {
 		t.Error("there is a copy of what was never mirrored")
@@ -302,7 +302,7 @@ func TestMirrorTellsNobodyThePassword(t *testing.T) {
 		"rack's token": `Bearer realm="https://` + api.RackHost + `/token"`,
 		"basic":        `Basic realm="slipway"`,
 	} {
-		up, _ := upstream(t)
+		up, _ := upstreamWithRedis(t)
 		inner := up.handler
 		up.handler = http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 			switch {

@@ -125,7 +125,7 @@ func TestAMirrorThatIsBehind(t *testing.T) {
 // TestASilentOriginDelaysABuildOnce: as behind a firewall that drops packets.
 func TestASilentOriginDelaysABuildOnce(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		mirror, _ := upstream(t)
+		mirror, _ := upstreamWithRedis(t)
 		job := &Job{App: "shop", Log: func(string, string) {}}
 		job.Build.Pulls.Mirrors = map[string]string{"docker.io": "mirror.test"}
 		p := &puller{job: job, rack: newFakeRegistry(), dir: t.TempDir(), silence: silenceMax, patience: confirmMax,
