@@ -56,8 +56,8 @@ func (r *Test) likePostgres18(image v1.Image) v1.Image {
 	file, err := image.ConfigFile()
 	r.check(err)
 	config := file.Config
-	config.Env = slices.DeleteFunc(slices.Clone(config.Env), func(v string) bool { return strings.HasPrefix(v, "PGDATA=") })
-	config.Env = append(config.Env, "PGDATA=/var/lib/postgresql/18/docker")
+	others := slices.DeleteFunc(slices.Clone(config.Env), func(v string) bool { return strings.HasPrefix(v, "PGDATA=") })
+	config.Env = append(others, "PGDATA=/var/lib/postgresql/18/docker")
 	config.Volumes = map[string]struct{}{"/var/lib/postgresql": {}}
 	image, err = mutate.Config(image, config)
 	r.check(err)
