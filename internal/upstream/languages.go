@@ -55,6 +55,7 @@ const (
 
 // reasons says why a default is not the newest series. The check reports each newer series that has no reason here.
 var reasons = []Reason{
+	{"postgres:18", "20", "19 came out in November 2026, and extensions and drivers take months to support a release"},
 	{"mysql:8.4", "10", "a default is the same at AWS, where 9.7 refuses connections without TLS"},
 	{"mariadb:11.4", "13", "a default is the same at AWS, where later releases refuse connections without TLS"},
 	{"redis:7.2", "9", "it is the last series under the BSD licence, and still gets fixes"},
