@@ -196,7 +196,7 @@ func (s *store) save(id api.ProcessID, a *api.Assignment, l Local) error {
 	plain := a.WithSecretsOf(&api.Assignment{})
 	if plain.Build != nil {
 		build := *plain.Build
-		build.Args, build.Options.Args, build.Registries = nil, nil, nil
+		build.Args, build.Inputs, build.Options.Args, build.Registries = nil, nil, nil, nil
 		plain.Build = &build
 	}
 	r := record{Assignment: plain, Local: l}

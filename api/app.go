@@ -202,6 +202,8 @@ type BuildSecrets struct {
 	// Set has the variables that the app gets with the build's release, and Was their earlier values, if they had any.
 	Set map[string]string `json:"set,omitempty"`
 	Was map[string]string `json:"was,omitempty"`
+	// Inputs is nil if the build is from version 0.6.0, or has the images of another one.
+	Inputs ServiceInputs `json:"inputs,omitzero"`
 }
 
 // BuildRecipe says how images were made from a source, so that they can be made again with other build arguments.
@@ -209,6 +211,8 @@ type BuildRecipe struct {
 	// Arguments are the variables that can change the images, and Values are those that the images were built with.
 	Arguments []string       `json:"arguments,omitempty"`
 	Values    ArgumentValues `json:"values,omitempty"`
+	// WithInputs is false for the images of version 0.6.0, which were built without BuildInputs.
+	WithInputs bool `json:"with_inputs,omitzero"`
 	// Given are the arguments that were given for the first build. They never change.
 	Given map[string]string `json:"given,omitempty"`
 	// Bases are the base images that another build has pulled for these images.
@@ -350,6 +354,8 @@ type ReleaseSecrets struct {
 	Jobs map[JobName]JobSecrets `json:"jobs,omitempty"`
 	// Configs holds the contents of the files that services get as configs, by config ID.
 	Configs map[string]string `json:"configs,omitempty"`
+	// Inputs holds what the builds of the services get if they are run for this release.
+	Inputs ServiceInputs `json:"inputs,omitempty"`
 	// Drains holds the targets of the log drains.
 	Drains map[ResourceName]DrainTarget `json:"drains,omitempty"`
 	// Generated holds the last values of the variables that the rack has generated for the app, also if Env lacks them.

@@ -68,6 +68,8 @@ type BuildAssignment struct {
 	// Args are the build arguments, on top of the environment. Secret.
 	Args    map[string]string `json:"args,omitempty"`
 	Options BuildOptions      `json:"options"`
+	// Inputs say what each service gets besides Args, or instead of them. Secret.
+	Inputs ServiceInputs `json:"inputs,omitempty"`
 	// Registries are the logins for pulling images. Secret.
 	Registries []RegistryLogin `json:"registries,omitempty"`
 	// Platforms are the platforms of the rack's nodes. An image that exists for several of them is mirrored for all of

@@ -91,13 +91,18 @@ func (l *loader) lookup(name string, plain bool) (string, bool) {
 		return l.withAddresses(name, value), true
 	}
 	if r, part := l.partNamed(name); r != nil {
-		// Who has aliases says how to reach the resource, and has defaults of their own.
-		if !l.offers(r) || !plain && len(r.node.Get("aliases").Elements()) > 0 {
+		if !l.fills(r, plain) {
 			return "", false
 		}
 		return l.part(r, part), true
 	}
 	return l.address(l.addressNamed(name))
+}
+
+// fills reports whether a reference to a part of a resource is filled in for the service that is being read. Who has
+// aliases says how to reach the resource, and has defaults of their own.
+func (l *loader) fills(r *Resource, plain bool) bool {
+	return l.offers(r) && (plain || len(r.node.Get("aliases").Elements()) == 0)
 }
 
 // address returns the URL or the HOST of a service, and whether it has one.

@@ -24,25 +24,39 @@ func (l *loader) withAddresses(variable, value string) string {
 	if !l.hasAddress(value) {
 		return value
 	}
-	return addressReference.ReplaceAllStringFunc(value, func(reference string) string {
-		name := reference[2 : len(reference)-1]
-		service, part := l.addressNamed(name)
-		if name == "SERVICE_"+part && l.urlOf(service) == "" { // a worker often shares the env file of the site
-			service = l.onlyPublicService()
-		}
-		if address, ok := l.address(service, part); ok {
+	filled, unfilled := l.replaceAddresses(value)
+	at := nodeGap{l.values.root.Get("services", l.values.service), variable}
+	if unfilled != "" && !l.values.reported[at] {
+		l.values.reported[at] = true
+		w := l.Warn(at.n, "service %s: the address in %s is not filled in, because it names no service with a URL",
+			tree.Short(l.values.service), tree.Short(variable))
+		w.Hint("write ${SERVICE_URL_NAME}, where NAME is a service that has one")
+		w.Refuse()
+		l.values.unaddressed = values.With(l.values.unaddressed, variable, problemOf(*w))
+	}
+	return filled
+}
+
+// replaceAddresses fills in the addresses in a value. It also returns a reference that had to stay, if there is one.
+func (l *loader) replaceAddresses(value string) (filled, unfilled string) {
+	filled = addressReference.ReplaceAllStringFunc(value, func(reference string) string {
+		if address, ok := l.addressOrOnly(reference[2 : len(reference)-1]); ok {
 			return address
 		}
-		if at := (nodeGap{l.values.root.Get("services", l.values.service), variable}); !l.values.reported[at] {
-			l.values.reported[at] = true
-			w := l.Warn(at.n, "service %s: the address in %s is not filled in, because it names no service with a URL",
-				tree.Short(l.values.service), tree.Short(variable))
-			w.Hint("write ${SERVICE_URL_NAME}, where NAME is a service that has one")
-			w.Refuse()
-			l.values.unaddressed = values.With(l.values.unaddressed, variable, problemOf(*w))
-		}
+		unfilled = reference
 		return reference
 	})
+	return filled, unfilled
+}
+
+// addressOrOnly returns the address that a variable names. A service without one of its own gets the only address of
+// the app, because a worker often shares the env file of the site.
+func (l *loader) addressOrOnly(name string) (string, bool) {
+	service, part := l.addressNamed(name)
+	if part != "" && name == "SERVICE_"+part && l.urlOf(service) == "" {
+		service = l.onlyPublicService()
+	}
+	return l.address(service, part)
 }
 
 // CheckAddresses returns a *Problems if a variable refers to an address that cannot be filled in, so that a process

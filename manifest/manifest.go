@@ -88,6 +88,8 @@ type Service struct {
 	Hooks map[api.Hook][]string `json:"-"`
 	// Moments are the commands that run beside the main one in each copy. They may be secret as well.
 	Moments map[api.Moment][]string `json:"-"`
+	// Inputs is what the build of the service gets. It is secret as well.
+	Inputs api.BuildInputs `json:"-"`
 	// Test is the command that tests the service; empty for none.
 	Test string `json:"-"`
 	// Restart is for developers: each change of a file starts new processes.
@@ -145,7 +147,7 @@ func (m *Manifest) all() iter.Seq[*Service] {
 func (m *Manifest) Secrets(env map[string]string) api.ReleaseSecrets {
 	secrets := api.ReleaseSecrets{
 		Env: maps.Clone(env), Configs: maps.Clone(m.texts), Placeholders: m.placeholders, Logins: m.logins(),
-		Imports:  m.imports(),
+		Imports: m.imports(), Inputs: m.inputs(),
 		Services: make(map[api.ServiceName]api.ServiceSecrets, len(m.Services)),
 	}
 	for s := range m.all() {

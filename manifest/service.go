@@ -37,6 +37,7 @@ func (l *loader) service(f tree.Field, m *Manifest) Service {
 	l.environment(&s, n, m)
 	l.variables(&s, n.Get("variables"))
 	l.fillAddresses(&s)
+	l.buildInputs(&s)
 	l.links(&s, n, m)
 	l.files(&s, n, m)
 	l.http(&s, n.Get("http")) // after environment: both note missing variables

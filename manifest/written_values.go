@@ -54,9 +54,10 @@ type ValuePlace struct {
 // The places that can have secrets. Keys are joined by spaces.
 var (
 	assignmentPlace = pattern.New(`^(\S+ \S+ (initContainer )?)?environment$|^services \S+ build args$`)
-	valuePlace      = pattern.New(`^services \S+ variables |^resources \S+ (login|options) (rootP|p)assword$|^configs \S+ value$`)
-	loginPlace      = pattern.New(`^services \S+ http auth `)
-	commandPlace    = pattern.New(`^\S+ \S+ (\S+ )?(command|entrypoint|arguments|postStart|preStop)$|^services \S+ hooks `)
+	valuePlace      = pattern.New(`^services \S+ (variables|build secrets) |^configs \S+ value$|` +
+		`^resources \S+ (login|options) (rootP|p)assword$`)
+	loginPlace   = pattern.New(`^services \S+ http auth `)
+	commandPlace = pattern.New(`^\S+ \S+ (\S+ )?(command|entrypoint|arguments|postStart|preStop)$|^services \S+ hooks `)
 )
 
 const secretWords = `pass|secret|token|key|auth|credential`

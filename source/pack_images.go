@@ -37,20 +37,20 @@ type image struct {
 func (s *source) imagesOf(m ManifestFile, r Request) (images []*image) {
 	loaded, err := manifest.Load(m.Text, manifest.Options{Env: m.env(), SkipRequired: true, AllowPrivileged: true})
 	if err != nil {
-		usual := s.readImage(&api.BuildSpec{}, m, r)
+		usual := s.readImage(&api.BuildSpec{}, m.env(), r)
 		usual.service.Spec.Build, usual.least = &api.BuildSpec{}, recipe.BuildOnly
 		return []*image{usual}
 	}
 	for _, service := range loaded.Services {
 		if service.Spec.Build != nil {
-			i := s.readImage(service.Spec.Build, m, r)
+			i := s.readImage(service.Spec.Build, service.Inputs.Arguments(m.env(), nil), r)
 			i.service, images = service, append(images, i)
 		}
 	}
 	return images
 }
 
-func (s *source) readImage(b *api.BuildSpec, m ManifestFile, r Request) *image {
+func (s *source) readImage(b *api.BuildSpec, env map[string]string, r Request) *image {
 	i := &image{context: path.Clean(filepath.ToSlash(b.Path))}
 	dockerfile := path.Join(i.context, filepath.ToSlash(cmp.Or(b.Dockerfile, "Dockerfile")))
 	text, err := readText(s.dir, dockerfile)
@@ -61,7 +61,7 @@ func (s *source) readImage(b *api.BuildSpec, m ManifestFile, r Request) *image {
 		text, i.derived = []byte(held), true
 	}
 	args := map[string]string{}
-	maps.Copy(args, m.env())
+	maps.Copy(args, env)
 	for _, arg := range slices.Concat(b.Args, r.BuildArgs) {
 		dotenv.Set(args, arg)
 	}

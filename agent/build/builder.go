@@ -2,12 +2,10 @@ package build
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -89,7 +87,7 @@ func (b *Builder) Build(ctx context.Context, job Job) (map[api.ServiceName]api.I
 	ctx, cancel := context.WithTimeoutCause(ctx, b.config.Time,
 		api.Errorf(api.CodeExhausted, "it takes longer than %s, the limit", b.config.Time))
 	defer cancel()
-	job.hide = newMask(job.Build.Args)
+	job.hide = newMask(job.privateValues())
 	images, err := b.build(ctx, job)
 	if err != nil {
 		if err := b.clearFailed(ctx); err != nil {
@@ -185,16 +183,7 @@ func (b *Builder) prepare(ctx context.Context, job *Job) (plans, error) {
 			p.mirrors[key] = append(p.mirrors[key], service.Name)
 			continue
 		}
-		stanza := *service.Build
-		stanza.Path = filepath.Clean(stanza.Path) // "", "." and "./" are the same
-		key, err := json.Marshal(stanza)
-		if err != nil {
-			return p, err
-		}
-		if same := known[string(key)]; same != nil {
-			same.services = append(same.services, service.Name)
-			continue
-		}
+		var err error
 		if p.source == nil {
 			if p.source, err = b.fetch(ctx, job); err != nil {
 				return p, err
@@ -204,8 +193,16 @@ func (b *Builder) prepare(ctx context.Context, job *Job) (plans, error) {
 		if err != nil {
 			return p, err
 		}
+		key, err := found.key(*service.Build)
+		if err != nil {
+			return p, err
+		}
+		if same := known[key]; same != nil {
+			same.services = append(same.services, service.Name)
+			continue
+		}
 		found.services = []api.ServiceName{service.Name}
-		known[string(key)] = found
+		known[key] = found
 		p.builds = append(p.builds, found)
 	}
 	return p, nil

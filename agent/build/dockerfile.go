@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/moby/buildkit/frontend/dockerfile/parser"
@@ -33,6 +32,7 @@ type plan struct {
 	from       string   // see baseOf
 	volumes    []string // see ownVolumes
 	args       map[string]string
+	secrets    map[string]string          // for RUN --mount=type=secret,id=NAME
 	bases      map[string]api.ServiceName // see basesOf
 }
 
@@ -76,7 +76,9 @@ func planBuild(source *tree, service *api.ServiceSpec, job *Job) (*plan, error) 
 			err)
 	}
 	declared, stages := declarations(text)
-	p.args = chooseArgs(declared, spec.Args, job.Build.Args, job.Build.Options.Args)
+	if err := p.chooseInputs(service, declared, job); err != nil {
+		return nil, err
+	}
 	if job.Build.Options.Development && stages[developmentStage] {
 		p.target = developmentStage
 	}
@@ -111,10 +113,10 @@ func (t *tree) readDockerfile(file *node) ([]byte, error) {
 	return io.ReadAll(t.open(file))
 }
 
-// declarations returns the names of the arguments and of the stages that a Dockerfile declares. One that it cannot
-// parse is left to the engine, whose error explains more.
-func declarations(text []byte) (args, stages map[string]bool) {
-	args, stages = map[string]bool{}, map[string]bool{}
+// declarations returns the arguments and the stages that a Dockerfile declares. One that it cannot parse is left to the
+// engine, whose error explains more.
+func declarations(text []byte) (args declaredArgs, stages map[string]bool) {
+	args, stages = declaredArgs{}, map[string]bool{}
 	parsed, err := parser.Parse(bytes.NewReader(text))
 	if err != nil {
 		return args, stages
@@ -127,41 +129,12 @@ func declarations(text []byte) (args, stages map[string]bool) {
 		switch {
 		case strings.EqualFold(line.Value, "arg"):
 			for _, w := range words {
-				name, _, _ := strings.Cut(w, "=")
-				args[name] = true
+				name, _, hasDefault := strings.Cut(w, "=")
+				args[name] = declaredArg{hasDefault: hasDefault || args[name].hasDefault}
 			}
 		case strings.EqualFold(line.Value, "from") && len(words) == 3 && strings.EqualFold(words[1], "as"):
 			stages[strings.ToLower(words[2])] = true
 		}
 	}
 	return args, stages
-}
-
-// predefined are the arguments that need no ARG: every step gets them, and the image's history does not have them.
-var predefined = regexp.MustCompile(`^(?:(?:HTTP|HTTPS|FTP|NO|ALL)_PROXY|(?:http|https|ftp|no|all)_proxy|SOURCE_DATE_EPOCH)$`)
-
-// chooseArgs returns values for the declared arguments: those given for this build take precedence over those of the
-// manifest ("NAME=value"), and these over the environment. Predefined arguments need no declaration, but only the
-// build or the manifest can set those.
-func chooseArgs(declared map[string]bool, manifest []string, env, given map[string]string) map[string]string {
-	out := map[string]string{}
-	for name, value := range env {
-		if declared[name] {
-			out[name] = value
-		}
-	}
-	set := func(name, value string) {
-		if declared[name] || predefined.MatchString(name) {
-			out[name] = value
-		}
-	}
-	for _, a := range manifest {
-		if name, value, ok := strings.Cut(a, "="); ok {
-			set(name, value)
-		}
-	}
-	for name, value := range given {
-		set(name, value)
-	}
-	return out
 }

@@ -91,8 +91,9 @@ func FuzzDockerfile(f *testing.F) {
 			}
 			env[name] = "value"
 		}
-		for name := range chooseArgs(args, []string{"B=manifest", "=", ""}, env, map[string]string{"C": "given"}) {
-			if !args[name] {
+		listed, given := []string{"B=manifest", "=", ""}, map[string]string{"C": "given"}
+		for name := range chooseArgs(args, listed, api.BuildInputs{}, env, given) {
+			if _, declared := args[name]; !declared {
 				t.Errorf("%q is passed, and not declared", name)
 			}
 		}

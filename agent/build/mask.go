@@ -24,6 +24,10 @@ const (
 // plainValue is a word or a number: "production", "10485760", "20.11.1".
 var plainValue = regexp.MustCompile(`^(?:[A-Za-z]{1,16}|[0-9.]{1,16})$`)
 
+// valueBreak matches where a value may be printed apart, or differently: a line break, and an address that the rack
+// fills in.
+var valueBreak = regexp.MustCompile(`\n|\$\{SERVICE_\w+\}`)
+
 // mask hides the values of an environment in everything that leaves the builder. A nil mask hides nothing.
 type mask struct {
 	begin [256][]string // values by their first byte, the longest first
@@ -34,7 +38,7 @@ type mask struct {
 func newMask(env map[string]string) *mask {
 	m := &mask{}
 	for name, value := range env {
-		for _, v := range append(strings.Split(value, "\n"), value) {
+		for _, v := range append(valueBreak.Split(value, -1), value) {
 			if v = strings.TrimSpace(v); !worthHiding(name, v) {
 				continue
 			}

@@ -3,6 +3,7 @@ package build
 import (
 	"archive/tar"
 	"io/fs"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -94,20 +95,22 @@ func TestDockerfileArguments(t *testing.T) {
 	t.Parallel()
 	text := "ARG BASE=busybox\nFROM $BASE AS build\narg A B=2 \\\n  C\nfrom build as Development\nRUN <<EOT\nARG D\nEOT\n"
 	args, stages := declarations([]byte(text))
-	if diff := cmp.Diff(map[string]bool{"BASE": true, "A": true, "B": true, "C": true}, args); diff != "" {
-		t.Errorf("arguments: %s", diff)
+	if want := (declaredArgs{"BASE": {true}, "A": {}, "B": {true}, "C": {}}); !maps.Equal(want, args) {
+		t.Errorf("arguments: %v", args)
 	}
 	if !stages[developmentStage] || !stages["build"] {
 		t.Errorf("stages: %v", stages)
 	}
 	env := map[string]string{"A": "env", "B": "env", "C": "env", "SECRET": "env"}
-	got := chooseArgs(args, []string{"B=manifest", "C=manifest", "X=manifest", "A"}, env, map[string]string{"C": "given", "Y": "given"})
+	got := chooseArgs(args, []string{"B=manifest", "C=manifest", "X=manifest", "A"}, api.BuildInputs{}, env,
+		map[string]string{"C": "given", "Y": "given"})
 	if diff := cmp.Diff(map[string]string{"A": "env", "B": "manifest", "C": "given"}, got); diff != "" {
 		t.Errorf("values: %s", diff)
 	}
 
 	env = map[string]string{"HTTP_PROXY": "env", "http_proxy": "given", "SECRET": "env"}
-	got = chooseArgs(args, []string{"NO_PROXY=manifest"}, env, map[string]string{"http_proxy": "given", "BUILDKIT_SYNTAX": "given"})
+	got = chooseArgs(args, []string{"NO_PROXY=manifest"}, api.BuildInputs{}, env,
+		map[string]string{"http_proxy": "given", "BUILDKIT_SYNTAX": "given"})
 	if diff := cmp.Diff(map[string]string{"NO_PROXY": "manifest", "http_proxy": "given"}, got); diff != "" {
 		t.Errorf("values that need no ARG: %s", diff)
 	}

@@ -128,8 +128,8 @@ func solveOptions(job *Job, p *plan, contextKey string) (client.SolveOpt, error)
 	for name, value := range p.args {
 		attrs[argPrefix+name] = value
 	}
-	secrets := map[string][]byte{} // for RUN --mount=type=secret,id=NAME
-	for name, value := range job.Build.Args {
+	secrets := map[string][]byte{}
+	for name, value := range p.secrets {
 		secrets[name] = []byte(value)
 	}
 	// The tag is for people; our own code uses the digest.

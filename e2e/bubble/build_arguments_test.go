@@ -60,11 +60,14 @@ func (k *bakery) bake(a *api.Assignment, report func([]api.Pull)) (map[api.Servi
 		return nil, errors.New("RUN false: exit code 1")
 	}
 	content := fmt.Sprint(args["API"], " ", a.Build.Services[0].Build.Args, " ", args["GIVEN"], " ", base.Origin)
+	if address, ok := a.Build.Inputs["web"].Arguments(args, nil)["ADDRESS"]; ok {
+		content = address
+	}
 	loaded, err := k.imageStore().Load(k.ctx, string(a.App), strings.NewReader(k.imageOf(content)))
 	if err != nil {
 		return nil, err
 	}
-	for _, repository := range []string{"shop", "production", "copy"} {
+	for _, repository := range []string{"shop", "production", "copy", "store"} {
 		k.machines["n1"].engine.AddImage(api.Image{Repository: repository, Digest: loaded[0].Digest}.Ref(),
 			fake.Image{Program: program, Info: runtime.ImageInfo{Entrypoint: []string{"/app"}}})
 	}
@@ -77,6 +80,12 @@ func (k *bakery) bake(a *api.Assignment, report func([]api.Pull)) (map[api.Servi
 // serves waits until the rack is idle, and checks what is in an app's image and how many builds the rack has run.
 func (k *bakery) serves(app api.AppName, value, host string, builds int) {
 	k.t.Helper()
+	k.has(app, fmt.Sprintf("%s [SITE=%s/] 1 base1", value, host), builds)
+}
+
+// has is serves for any content.
+func (k *bakery) has(app api.AppName, want string, builds int) {
+	k.t.Helper()
 	time.Sleep(2 * time.Minute) // virtual time
 	a, err := k.App(k.ctx, app)
 	k.must(nil, err)
@@ -86,7 +95,6 @@ func (k *bakery) serves(app api.AppName, value, host string, builds int) {
 	k.must(nil, err)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	want := fmt.Sprintf("%s [SITE=%s/] 1 base1", value, host)
 	if got := k.baked[b.Images["web"].Digest]; got != want || k.builds != builds {
 		k.t.Fatalf("%s serves %q after %d builds, want %q after %d", app, got, k.builds, want, builds)
 	}
@@ -174,6 +182,54 @@ func TestAPromotionBuildsWithTheArgumentsOfItsApp(t *testing.T) {
 
 		k.types("slipway apps clone shop --name copy --env API=copied")
 		k.serves("copy", "copied", "staging", 5)
+	})
+}
+
+// urlOf returns the URL of an app's first service.
+func (k *bakery) urlOf(app api.AppName) string {
+	k.t.Helper()
+	services, err := k.Services(k.ctx, app)
+	k.must(nil, err)
+	return services[0].URL
+}
+
+func TestImagesFollowTheAddressOfTheirApp(t *testing.T) {
+	withBakery(t, func(k *bakery) {
+		source := sourceFiles{
+			"slipway.yml": "environment: ['ADDRESS=${SERVICE_URL}']\n" +
+				"services:\n  web: {build: ., port: 3000, domain: '${DOMAIN:-}'}\n",
+			"Dockerfile": "FROM busybox\nARG ADDRESS\n",
+		}.dir(k.rack)
+		k.types("slipway deploy -a copy " + source)
+		k.has("copy", k.urlOf("copy"), 2)
+		k.types("slipway env set OTHER=1 --promote -a copy")
+		k.has("copy", k.urlOf("copy"), 2)
+
+		k.types("slipway apps create production")
+		k.types("slipway promote --from copy -a production", "build argument ADDRESS")
+		k.has("production", k.urlOf("production"), 3)
+		k.types("slipway env set DOMAIN=shop.example --promote -a production", "build argument ADDRESS")
+		k.has("production", "https://shop.example", 4)
+
+		k.types("slipway apps rename copy store --yes")
+		k.has("store", k.urlOf("store"), 5)
+		k.types("slipway env set OTHER=2 --promote -a store")
+		k.has("store", k.urlOf("store"), 5)
+	})
+}
+
+func TestAComposeBuildFollowsOnlyItsArguments(t *testing.T) {
+	withBakery(t, func(k *bakery) {
+		source := sourceFiles{
+			"compose.yaml": "services:\n  web: {build: {args: [ADDRESS]}, ports: [3000], env_file: .env}\n",
+			".env":         "ADDRESS=${SERVICE_URL}/a\nMODE=production\n", ".dockerignore": ".env\n",
+			"Dockerfile": "FROM busybox\nARG ADDRESS MODE=development\n",
+		}.dir(k.rack)
+		k.types("slipway deploy -a copy " + source)
+		k.types("slipway env set MODE=test --promote -a copy")
+		k.has("copy", k.urlOf("copy")+"/a", 2)
+		k.types("slipway env set ADDRESS=elsewhere --promote -a copy", "build argument ADDRESS")
+		k.has("copy", "elsewhere", 3)
 	})
 }
 

@@ -6,6 +6,21 @@ import (
 	"unicode/utf8"
 )
 
+// Hint explains an error that YAML reports at a line, if editing or copying the text has left a tab, a code fence or a
+// no-break space there. It returns the line of that cause; the hint is "" if there is none.
+func Hint(text string, number int) (line int, hint string) {
+	if line, found := NoBreakSpace(text, number); found {
+		return line, "this line has a no-break space, probably copied from a web page; replace it with a normal one"
+	}
+	switch written := At(text, number); {
+	case strings.HasPrefix(strings.TrimSpace(written), "```"):
+		return number, "remove the lines with ```, probably copied from a web page"
+	case strings.HasPrefix(strings.TrimLeft(written, " "), "\t"):
+		return number, "indent with spaces, not with tabs"
+	}
+	return number, ""
+}
+
 // NoBreakSpace returns the line of a no-break space that may have caused an error. It looks like a space, but YAML does
 // not treat it as one, and reports the error a line or two later.
 func NoBreakSpace(text string, number int) (int, bool) {

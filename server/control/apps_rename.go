@@ -60,8 +60,32 @@ func (c renameSteps) Stop(ctx context.Context, v *state.View, a *api.App, call s
 
 // Start implements renames.Apps.
 func (c renameSteps) Start(ctx context.Context, v *state.View, a *api.App, call string) error {
-	_, err := c.s.startApp(ctx, v, a, call)
-	return err
+	d, err := c.s.startApp(ctx, v, a, call)
+	if err != nil {
+		return err
+	}
+	if err := c.s.rebuildForAddress(ctx, d, call+"-rebuild"); err != nil { // the next deployment tries again
+		c.s.cfg.Log.Warn("images not built again after a rename", "app", a.Name, "err", err)
+	}
+	return nil
+}
+
+// rebuildForAddress proposes new images for an app that starts with images that have its old address in them.
+func (s *Server) rebuildForAddress(ctx context.Context, start *api.Deployment, call string) error {
+	v := s.cfg.Store.View()
+	a, exists := v.App(start.App)
+	r, stored := v.Release(start.Release)
+	if !exists || !stored {
+		return nil
+	}
+	change := api.ProposedChange{Kind: api.ProposeRelease, Release: r.ID}
+	if needed, err := s.proposals.NeedsRebuild(ctx, v, a, change, r); !needed {
+		return err
+	}
+	if err := s.hold(ctx, s.request(ctx, call), "address", r, change); api.Rebuilding(err) == "" {
+		return err
+	}
+	return nil
 }
 
 // Deployment implements renames.Apps.

@@ -310,11 +310,22 @@ func buildAssignment(v *state.View, p *api.Process, a api.Assignment, open secre
 	a.Build = &api.BuildAssignment{ID: build.ID, Source: build.Source, Services: withCommit(build, args), Args: args,
 		Options: options, Platforms: api.Platforms(v.Nodes()), AppCreated: created, Fork: fork,
 		Team: buildTeam(v, p.App), Pulls: releases.PullOptions(v, build)}
+	a.Build.Inputs = withValues(secrets.Inputs, values)
 	if r := secrets.Recipe; r != nil && len(r.Bases) > 0 { // a rebuild
 		a.Build.Pulls.KeptBases, a.Build.Pulls.Known = r.Bases, slices.Concat(r.Bases, a.Build.Pulls.Known)
 	}
 	a.Build.Registries, err = assignedLogins(v, p, open)
 	return a, err
+}
+
+// withValues returns the inputs of a build with values in the place of the references to secrets at AWS.
+func withValues(stored api.ServiceInputs, values map[string]string) api.ServiceInputs {
+	all := maps.Clone(stored)
+	for name, in := range stored {
+		in.Args, in.Secrets = links.Resolve(in.Args, nil, nil, values), links.Resolve(in.Secrets, nil, nil, values)
+		all[name] = in
+	}
+	return all
 }
 
 func buildTeam(v *state.View, app api.AppName) *api.BuildTeam {

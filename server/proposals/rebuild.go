@@ -179,12 +179,11 @@ func BuildGate(v *state.View, p *state.Proposal) ([]api.Gate, api.BuildID) {
 
 // beginRebuild starts the build of a proposal. It has no release, so nothing of it is in the app until it is deployed.
 func (rn *Runner) beginRebuild(ctx context.Context, p *state.Proposal, rb *rebuild) error {
-	env, err := rn.cfg.Releases.BuilderEnv(rb.release)
+	secrets, err := rn.cfg.Releases.ForRebuild(rb.recipe, rb.release)
 	if err != nil {
 		return err
 	}
-	recipe := *rb.recipe
-	recipe.Values = rn.cfg.Releases.ArgumentValues(recipe.Arguments, rb.release.Services, env)
+	recipe := secrets.Recipe
 	recipe.Bases = rn.cfg.Content.CopyBases(ctx, recipe.Bases, p.App)
 	b := api.Build{
 		ID: api.NewIDs(rn.cfg.Rand()).Build(), App: p.App, Author: p.Author, Reason: p.Reason,
@@ -192,7 +191,7 @@ func (rn *Runner) beginRebuild(ctx context.Context, p *state.Proposal, rb *rebui
 		Source: rb.source, Manifest: rb.old.Manifest, ManifestFile: rb.old.ManifestFile, Services: rb.built(),
 		Options: api.BuildOptions{Update: p.ID, Args: recipe.Given},
 	}
-	if err := rn.cfg.Secrets.SealBuild(&b, api.BuildSecrets{Env: env, Recipe: &recipe}); err != nil {
+	if err := rn.cfg.Secrets.SealBuild(&b, secrets); err != nil {
 		return err
 	}
 	_, err = term.Propose(ctx, rn.cfg.Store, state.Entry{

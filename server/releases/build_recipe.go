@@ -38,14 +38,44 @@ func (mk *Maker) Recipe(
 		} else if err != nil {
 			return nil, "", err
 		}
-		recipe = &api.BuildRecipe{Given: secrets.Args, Arguments: slices.DeleteFunc(Arguments(dockerfiles, b.Manifest),
-			func(name string) bool { _, given := secrets.Args[name]; return given })}
-		recipe.Values = mk.ArgumentValues(recipe.Arguments, b.Services, secrets.Env)
+		recipe = mk.newRecipe(b, secrets, dockerfiles)
 	}
 	if recipe.Bases == nil {
 		recipe.Bases = b.Pulls
 	}
 	return recipe, b.Source, nil
+}
+
+// newRecipe returns the recipe of a build that runs some Dockerfiles.
+func (mk *Maker) newRecipe(b *api.Build, secrets api.BuildSecrets, dockerfiles string) *api.BuildRecipe {
+	names := Arguments(dockerfiles, b.Manifest)
+	if listed, only := mk.onlyListed(b, secrets.Inputs); only {
+		listed = slices.DeleteFunc(listed, func(name string) bool { return !slices.Contains(names, name) })
+		names = Arguments("ARG "+strings.Join(listed, " "), b.Manifest)
+	}
+	names = slices.DeleteFunc(names, func(name string) bool { _, given := secrets.Args[name]; return given })
+	return &api.BuildRecipe{
+		Given: secrets.Args, Arguments: names, WithInputs: secrets.Inputs != nil,
+		Values: mk.argumentValues(names, b.Services, secrets),
+	}
+}
+
+// onlyListed returns the arguments that the manifest of a build lists, if none of its services gets any others.
+func (mk *Maker) onlyListed(b *api.Build, inputs api.ServiceInputs) (names []string, only bool) {
+	for i := range b.Services {
+		spec := &b.Services[i]
+		if spec.Build == nil {
+			continue
+		}
+		if !inputs[spec.Name].Exclusive {
+			return nil, false
+		}
+		for _, arg := range spec.Build.Args {
+			name, _, _ := strings.Cut(mk.cfg.Secrets.OpenText(arg), "=")
+			names = append(names, name)
+		}
+	}
+	return names, true
 }
 
 // RecordRecipe gives a new build the recipe and the source of another one, or of itself. The recipe outlives the
@@ -59,31 +89,70 @@ func (mk *Maker) RecordRecipe(ctx context.Context, v *state.View, sources Source
 	if err != nil {
 		return err
 	}
+	live, err := mk.liveRecipe(ctx, v, sources, b.App, secrets.Inputs)
+	if err != nil {
+		return err
+	}
+	acceptUnknown(secrets, live)
 	secrets.Recipe, b.Source, b.Options.Args = recipe, source, secrets.Args
 	return mk.cfg.Secrets.SealBuild(b, secrets)
 }
 
-// ArgumentValues returns the values that a builder gives to some arguments, for each service that is built. An argument
-// in the manifest takes precedence over the variable with the same name.
-func (mk *Maker) ArgumentValues(names []string, services []api.ServiceSpec, env map[string]string) api.ArgumentValues {
+// liveRecipe returns the recipe of the images that an app runs, if acceptUnknown needs it for some inputs.
+func (mk *Maker) liveRecipe(
+	ctx context.Context, v *state.View, sources Sources, app api.AppName, inputs api.ServiceInputs,
+) (*api.BuildRecipe, error) {
+	a, exists := v.App(app)
+	hasUnknown := func(in api.BuildInputs) bool { return len(in.Unknown) > 0 }
+	if !exists || !slices.ContainsFunc(slices.Collect(maps.Values(inputs)), hasUnknown) {
+		return nil, nil
+	}
+	b, ok := v.Build(v.ActiveBuild(a))
+	if !ok {
+		return nil, nil
+	}
+	recipe, _, err := mk.Recipe(ctx, v, sources, b)
+	return recipe, err
+}
+
+// acceptUnknown lets a build do without the arguments that no build can know, if earlier images were built in the same
+// way. earlier may be nil.
+func acceptUnknown(secrets api.BuildSecrets, earlier *api.BuildRecipe) {
+	if earlier == nil {
+		return
+	}
+	for service, in := range secrets.Inputs {
+		had, built := earlier.Values[service]
+		maps.DeleteFunc(in.Unknown, func(name, _ string) bool {
+			return built && slices.Contains(earlier.Arguments, name) && had[name] == secrets.Env[name]
+		})
+	}
+}
+
+// ForRebuild returns the secrets of a build that makes the images of a recipe again, for a release.
+func (mk *Maker) ForRebuild(old *api.BuildRecipe, r *api.Release) (api.BuildSecrets, error) {
+	secrets, err := mk.forBuilder(r)
+	if err != nil {
+		return secrets, err
+	}
+	acceptUnknown(secrets, old)
+	recipe := *old
+	recipe.Values, recipe.WithInputs = mk.argumentValues(old.Arguments, r.Services, secrets), true
+	secrets.Recipe = &recipe
+	return secrets, nil
+}
+
+// argumentValues returns the values that a builder gives to some arguments, for each service that is built.
+func (mk *Maker) argumentValues(names []string, services []api.ServiceSpec, given api.BuildSecrets) api.ArgumentValues {
 	all := api.ArgumentValues{}
 	for i := range services {
-		build := services[i].Build
-		if build == nil {
+		if services[i].Build == nil {
 			continue
 		}
-		values := map[string]string{}
-		for _, name := range names {
-			if value, ok := env[name]; ok {
-				values[name] = value
-			}
-		}
-		for _, arg := range build.Args {
-			if name, value, ok := strings.Cut(mk.cfg.Secrets.OpenText(arg), "="); ok && slices.Contains(names, name) {
-				values[name] = value
-			}
-		}
-		all[services[i].Name] = values
+		spec := services[i].WithTexts(mk.cfg.Secrets.OpenText)
+		values := given.Inputs[spec.Name].Arguments(given.Env, spec.Build.Args)
+		maps.DeleteFunc(values, func(name, _ string) bool { return !slices.Contains(names, name) })
+		all[spec.Name] = values
 	}
 	return all
 }
@@ -98,8 +167,12 @@ func (mk *Maker) ChangedArguments(recipe *api.BuildRecipe, r *api.Release) ([]st
 }
 
 // WasLive reports whether an app runs, or has run, the build of a release with the same values of its arguments. Such
-// a release is a way back or changes something else, and neither has to wait for a build.
+// a release is a way back or changes something else, and neither has to wait for a build. Images from before a rename
+// do not count: the app has only run them with its new address because it had to start again at once.
 func (mk *Maker) WasLive(v *state.View, a *api.App, recipe *api.BuildRecipe, r *api.Release) (bool, error) {
+	if b, ok := v.Build(r.Build); ok && recipe.WithInputs && b.Created.Before(a.Returned) {
+		return false, nil
+	}
 	values, err := mk.argumentsIn(recipe, r)
 	if err != nil {
 		return false, err
@@ -121,26 +194,32 @@ func (mk *Maker) WasLive(v *state.View, a *api.App, recipe *api.BuildRecipe, r *
 	return false, nil
 }
 
+// argumentsIn returns the values that the arguments of a recipe have in a release. Images that were built without
+// inputs are compared without them, so that an upgrade of the rack does not make them outdated.
 func (mk *Maker) argumentsIn(recipe *api.BuildRecipe, r *api.Release) (api.ArgumentValues, error) {
-	env, err := mk.BuilderEnv(r)
-	return mk.ArgumentValues(recipe.Arguments, r.Services, env), err
+	given, err := mk.forBuilder(r)
+	if !recipe.WithInputs {
+		given.Inputs = nil
+	}
+	return mk.argumentValues(recipe.Arguments, r.Services, given), err
 }
 
-// BuilderEnv returns the variables of a release as a build gets them, without the replacements of a developer's
-// session or a clone.
-func (mk *Maker) BuilderEnv(r *api.Release) (map[string]string, error) {
+// forBuilder returns the inputs and the variables of a release as a build gets them. The variables do not have the
+// replacements of a developer's session or a clone.
+func (mk *Maker) forBuilder(r *api.Release) (api.BuildSecrets, error) {
 	secrets, err := mk.cfg.Secrets.Release(r)
 	if err != nil {
-		return nil, err
+		return api.BuildSecrets{}, err
 	}
-	env := maps.Clone(secrets.Env)
+	given := api.BuildSecrets{Env: maps.Clone(secrets.Env), Inputs: api.ServiceInputs{}}
 	for name, value := range secrets.Replaced {
-		delete(env, name)
+		delete(given.Env, name)
 		if value != nil {
-			env[name] = *value
+			given.Env[name] = *value
 		}
 	}
-	return env, nil
+	maps.Copy(given.Inputs, secrets.Inputs)
+	return given, nil
 }
 
 // differing returns the arguments whose values differ for a service that both sides have.

@@ -29,6 +29,7 @@ type storedSecrets struct {
 	References   map[string]string                     `json:"references,omitempty"`
 	Replaced     map[string]*string                    `json:"replaced,omitempty"`
 	Mailless     *api.ReleaseSecrets                   `json:"mailless,omitempty"`
+	Inputs       api.ServiceInputs                     `json:"inputs,omitempty"`
 }
 
 // storedService is what a service receives: some or all variables of the app's environment, unchanged, and its own
@@ -45,7 +46,7 @@ func share(secrets api.ReleaseSecrets) storedSecrets {
 		Env: secrets.Env, Resources: secrets.Resources, Timers: secrets.Timers, Jobs: secrets.Jobs, Configs: secrets.Configs,
 		Drains: secrets.Drains, Generated: secrets.Generated, Logins: secrets.Logins, Placeholders: secrets.Placeholders,
 		Imports: secrets.Imports, References: secrets.References, Replaced: secrets.Replaced, Mailless: secrets.Mailless,
-		Services: make(map[api.ServiceName]storedService, len(secrets.Services)),
+		Inputs: secrets.Inputs, Services: make(map[api.ServiceName]storedService, len(secrets.Services)),
 	}
 	for name, service := range secrets.Services {
 		one := storedService{ServiceSecrets: service, All: len(secrets.Env) > 0}
@@ -74,7 +75,7 @@ func (s storedSecrets) whole() api.ReleaseSecrets {
 		Env: s.Env, Resources: s.Resources, Timers: s.Timers, Jobs: s.Jobs, Configs: s.Configs,
 		Drains: s.Drains, Generated: s.Generated, Logins: s.Logins, Placeholders: s.Placeholders,
 		Imports: s.Imports, References: s.References, Replaced: s.Replaced, Mailless: s.Mailless,
-		Services: make(map[api.ServiceName]api.ServiceSecrets, len(s.Services)),
+		Inputs: s.Inputs, Services: make(map[api.ServiceName]api.ServiceSecrets, len(s.Services)),
 	}
 	if out.Env == nil {
 		out.Env = map[string]string{}

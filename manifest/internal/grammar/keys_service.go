@@ -34,11 +34,13 @@ var service = sync.OnceValue(func() Rule {
 func runKeys() Keys {
 	return Keys{
 		"build": matchingReason("a path below the source", values.Below).or(tableOf(Keys{
-			"path":     matchingReason("a path below the source", values.Below),
-			"manifest": matchingReason("a path below the build's path", values.Below),
-			"args":     listOf(text()),
-			"images":   mapOf(name()).slipwayOnly(),
-			"target":   matching("the name of a build stage", values.Word).slipwayOnly(),
+			"path":         matchingReason("a path below the source", values.Below),
+			"manifest":     matchingReason("a path below the build's path", values.Below),
+			"args":         listOf(text()),
+			"images":       mapOf(name()).slipwayOnly(),
+			"secrets":      mapOf(text()).slipwayOnly(),
+			"appVariables": flag().slipwayOnly(),
+			"target":       matching("the name of a build stage", values.Word).slipwayOnly(),
 		})).called("service build"),
 		"image":      matchingReason("an image reference", values.ImageRef),
 		"command":    commandLine().called("service command"),

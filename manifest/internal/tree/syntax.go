@@ -85,15 +85,8 @@ func (p *parser) syntaxProblem(text string, err error) {
 			break
 		}
 	}
-	if strings.HasPrefix(strings.TrimLeft(lines.At(text, at.Line), " "), "\t") {
-		hint = "indent with spaces, not with tabs"
-	}
-	if strings.HasPrefix(strings.TrimSpace(lines.At(text, at.Line)), "```") {
-		hint = "remove the lines with ```, probably copied from a web page"
-	}
-	if number, found := lines.NoBreakSpace(text, at.Line); found {
-		at.Line = number
-		hint = "this line has a no-break space, probably copied from a web page; replace it with a normal one"
+	if number, pasted := lines.Hint(text, at.Line); pasted != "" {
+		at.Line, hint = number, pasted
 	}
 	for _, name := range p.names() {
 		if !operation.MatchString(name) && strings.ContainsAny(name, "\"'") {
