@@ -111,7 +111,7 @@ func (c *converter) noteService(at place, s types.ServiceConfig, why error) {
 		c.warn(at, text+"it gets no dumps. To make it a resource, give the service another name, and import its data "+
 			"if it has any", s.Name, why)
 	} else if slices.ContainsFunc(s.Volumes, func(v types.ServiceVolumeConfig) bool { return !v.ReadOnly }) {
-		c.note(at, text+"its volumes are backed up as files, not as dumps", s.Name, why)
+		c.warn(at, text+"its volumes are backed up as files, not as dumps", s.Name, why)
 	} else {
 		c.warn(at, text+"the file gives it no volume, so its data are kept only if its image has a VOLUME for them",
 			s.Name, why)
@@ -205,7 +205,7 @@ func (c *converter) checkDatabaseMounts(s types.ServiceConfig, d *database) erro
 				return w.Source == v.Source && v.Source != "" || c.memory.Databases[s.Name] == "" && c.readsAbove(w, v)
 			})
 		})
-		isFiles := v.Type == types.VolumeTypeBind && (v.ReadOnly || settingsPath.MatchString(v.Target) ||
+		isFiles := v.Type == types.VolumeTypeBind && (v.ReadOnly || isNull(v.Source) || settingsPath.MatchString(v.Target) ||
 			fileName.MatchString(path.Base(v.Target)))
 		switch {
 		case d.holdsData(v) && shared:
@@ -267,6 +267,12 @@ func (c *converter) try(s types.ServiceConfig, d *database) error {
 	return err
 }
 
+// isElsewhere reports whether a named volume exists without the project, and so may have data already.
+func isElsewhere(v types.VolumeConfig) bool {
+	hasDriver := len(v.DriverOpts) > 0 || v.Driver != "" && v.Driver != "local"
+	return bool(v.External) || hasDriver && v.DriverOpts["type"] != "tmpfs"
+}
+
 // resource writes a database.
 func (c *converter) resource(s types.ServiceConfig, d *database) {
 	name := api.ResourceName(c.names[s.Name])
@@ -277,6 +283,8 @@ func (c *converter) resource(s types.ServiceConfig, d *database) {
 	for _, v := range s.Volumes {
 		p := c.paths[v.Source]
 		switch rel, err := c.inside(v.Source); {
+		case isNull(v.Source):
+			c.mountEmpty(t, v)
 		case !d.holdsData(v):
 			if p != nil && p.rel != "" && (p.volume == "" || c.isSent(p)) { // else it is empty, or reported
 				c.mountFiles(t, s, p.rel, v)
@@ -290,6 +298,9 @@ func (c *converter) resource(s types.ServiceConfig, d *database) {
 		case v.Type == types.VolumeTypeBind:
 			bring = fmt.Sprintf(". Its data is not in %s, but in a volume of the rack; to import the old data, make a dump and "+
 				"run: slipway resources import %s -f DUMP", cmp.Or(c.rooted[v.Source], c.short(v.Source)), name)
+		case isElsewhere(c.project.Volumes[v.Source]):
+			bring = fmt.Sprintf(". Its data is not in the volume %s, but in a volume of the rack; to import the old data, make "+
+				"a dump and run: slipway resources import %s -f DUMP", v.Source, name)
 		}
 	}
 	c.mountConfigs(t, s)

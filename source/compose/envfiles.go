@@ -131,11 +131,14 @@ func (c *converter) readEnvFiles() {
 				c.vars.lookup(name)
 			}
 		}
+		for _, name := range c.namedByBuild(s) {
+			c.vars.lookup(name)
+		}
 	}
 	read := map[string]bool{}
 	for _, s := range c.services {
 		for _, f := range s.EnvFiles {
-			if !read[f.Path] {
+			if !read[f.Path] && !isNull(f.Path) {
 				read[f.Path] = true
 				c.readEnvFile(s, f)
 			}
@@ -212,6 +215,7 @@ func (c *converter) readSecrets() {
 				c.secrets[use.Source] = c.readSecret(use.Source, c.project.Secrets[use.Source])
 			}
 		}
+		c.readBuildSecrets(s)
 	}
 }
 
@@ -220,6 +224,9 @@ func (c *converter) readSecret(name string, secret types.SecretConfig) string {
 	at := c.at("secrets", name)
 	if secret.Environment != "" {
 		return c.required(at, "secret "+name, secret.Environment)
+	}
+	if isNull(secret.File) {
+		return ""
 	}
 	known := c.memory.Secrets[name]
 	if known.Variable == "" {

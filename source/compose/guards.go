@@ -13,8 +13,8 @@ import (
 )
 
 // A Compose file that is written for a reverse proxy tells that proxy who may use a service. The router replaces the
-// proxy, so the service gets a URL only if the router can enforce all of that. Labels never publish a service, because
-// the file does not say who could reach the proxy.
+// proxy, so the service gets a URL only if the router can enforce all of that. followLabels decides whether labels alone
+// publish a service.
 
 // guard is what a proxy is told about the access to a service.
 type guard struct {
@@ -24,6 +24,10 @@ type guard struct {
 	// host and port say where the proxy serves the service; both may be unknown.
 	host string
 	port uint32
+	// served means that Traefik serves all paths of the service over HTTP, under a host that may be public. scheme is the
+	// protocol that it speaks to the service, if the labels name one.
+	served bool
+	scheme string
 }
 
 // gap is a restriction that the router cannot take over.

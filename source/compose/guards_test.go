@@ -94,16 +94,64 @@ func TestAProxysRestrictionsAreEnforcedOrTheServiceIsPrivate(t *testing.T) {
 	}
 }
 
-func TestLabelsDoNotPublishButTellThePort(t *testing.T) {
+func TestLabelsPublishANewAppButNotALiveOne(t *testing.T) {
 	const labels = "R.a.rule=Host(`a.example`); traefik.http.services.a.loadbalancer.server.port=9000; " +
 		"R.a.middlewares=login; " + login
-	d := deploy(t, Options{Dir: project(t, labelled("init: true", labels))})
-	equal(t, d.access(t), "private")
-	contains(t, strings.Join(d.Warnings, "\n"), "add x-slipway: {domain: a.example}")
+	dir := project(t, labelled("init: true", labels))
+	d := deploy(t, Options{Dir: dir})
+	equal(t, d.access(t), "url anna")
+	equal(t, d.urls(), []string{"web:9000"})
+	contains(t, strings.Join(d.Warnings, "\n"), "port 9000 gets a URL", "add x-slipway: {domain: a.example}")
+	equal(t, deploy(t, d.next(dir)).Manifest, d.Manifest)
+
+	put(t, dir, "compose.override.yaml", "services: {other: {image: other, ports: [80]}}\n")
+	equal(t, deploy(t, d.next(dir)).access(t), "url anna")
+	equal(t, deploy(t, Options{Dir: dir}).access(t), "private")
+	remove(t, dir, "compose.override.yaml")
+
+	live := Options{Dir: dir, Previous: "services: {web: {image: web}}\nx-compose: {}\n"}
+	for range 2 {
+		d = deploy(t, live)
+		equal(t, d.access(t), "private")
+		contains(t, strings.Join(d.Warnings, "\n"), "add x-slipway: {domain: a.example}")
+		live = d.next(dir)
+	}
 
 	d = deploy(t, Options{Dir: project(t, labelled("x-slipway: {domain: a.example}", labels))})
 	equal(t, d.access(t), "url anna")
 	equal(t, d.urls(), []string{"web:9000"})
+}
+
+func TestLabelsPublishOnlyWhatTraefikServedToAll(t *testing.T) {
+	const port, host = "traefik.http.services.a.loadbalancer.server.port=9000", "R.a.rule=Host(`a.example`)"
+	for _, c := range []struct{ keys, labels, want string }{
+		{"init: true", port, "url"},
+		{"init: true", "traefik.port=9000; traefik.frontend.rule=Host:a.example", "url"},
+		{"expose: [9000]", host, "url"},
+		{"ports: ['2222:22']", port + "; R.a.middlewares=office; " + office, "url 198.51.100.0/24 10.0.0.1/32"},
+		{"init: true", port + "; " + host + " && PathPrefix(`/`)", "url"},
+		{"init: true", port + "; " + host + " && PathPrefix(`/api`)", "private"},
+		{"init: true", "traefik.port=9000; traefik.frontend.rule=Host:a.example;PathPrefix:/api", "private"},
+		{"init: true", port + "; R.a.rule=Host(`a.localhost`)", "private"},
+		{"init: true", port + "; R.a.rule=Host(`nas.lan`)", "private"},
+		{"init: true", port + "; R.a.rule=Host(`a.test.example`)", "url"},
+		{"init: true", port + "; " + host + "; traefik.enable=false", "private"},
+		{"init: true", port + "; " + host + "; R.a.entrypoints=vpn", "private"},
+		{"init: true", port + "; " + host + "; R.a.middlewares=sso@file", "private"},
+		{"init: true", port + "; traefik.tcp.routers.a.rule=HostSNI(`*`)", "private"},
+		{"ports: ['127.0.0.1:9000:9000']", port + "; " + host, "private"},
+		{"expose: [9000, 9001]", host, "private"},
+	} {
+		if got := deploy(t, Options{Dir: project(t, labelled(c.keys, c.labels))}).access(t); got != c.want {
+			t.Errorf("%s with %s: got %q, want %q", c.keys, c.labels, got, c.want)
+		}
+	}
+
+	local := labelled("init: true", port) + "  proxy: {image: traefik, profiles: [off], ports: ['10.0.0.1:80:80']}\n"
+	equal(t, deploy(t, Options{Dir: project(t, local)}).access(t), "private")
+	secure := labelled("init: true", port+"; traefik.http.services.a.loadbalancer.server.scheme=https")
+	equal(t, deploy(t, Options{Dir: project(t, secure)}).service(t, "web").Spec.Port,
+		api.Port{Number: 9000, Scheme: api.SchemeHTTPS})
 }
 
 func TestAURLThatCannotBeProtectedIsRefused(t *testing.T) {

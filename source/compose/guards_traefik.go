@@ -14,6 +14,7 @@ import (
 var (
 	traefikRouter = pattern.New(`^traefik\.(http|tcp)\.routers\.([^.]+)\.`)
 	traefikPort   = pattern.New(`^traefik\.(http\.services\.[^.]+\.loadbalancer\.server\.)?port$`)
+	traefikScheme = pattern.New(`^traefik\.(http\.services\.[^.]+\.loadbalancer\.server\.scheme|protocol)$`)
 	traefikHost   = pattern.New("Host\\(`([\\w.-]+)`")
 	// narrowRule matches the rules that let only some clients or requests through.
 	narrowRule = pattern.New(`(?i)\b(ClientIP|Headers?(Regexp)?|Query(Regexp)?|Method)\(|! *\(? *Path`)
@@ -57,6 +58,9 @@ func (c *converter) readTraefik(g *guard, labels map[string]string) {
 			routers[m[1]] = appendNew(routers[m[1]], m[2])
 		} else if traefikPort.MatchString(key) {
 			g.port = cmp.Or(g.port, portNumber(c.vars.value(labels[key])))
+			g.served = servesAll(c.vars.value(labels["traefik.frontend.rule"])) // unless it has routers
+		} else if traefikScheme.MatchString(key) {
+			g.scheme = c.vars.value(labels[key])
 		} else if m := firstVersion.FindStringSubmatch(key); m != nil {
 			readFirstVersion(c.vars, g, m, labels[key])
 		}
@@ -73,6 +77,7 @@ func (c *converter) readTraefik(g *guard, labels map[string]string) {
 		routes = append(routes, t.route(protocol, name))
 	}
 	g.addRoutes(c.vars, routes)
+	g.served = g.served && protocol == "http"
 }
 
 func portNumber(text string) uint32 {
@@ -238,6 +243,7 @@ func (t *traefik) readOption(r *route, protocol, label, option string) {
 func (g *guard) addRoutes(v *variables, routes []*route) {
 	routes = preferring(routes, func(r *route) bool { return !r.redirects || r.restricts() })
 	routes = preferring(routes, func(r *route) bool { return len(r.narrowed) == 0 })
+	g.served = slices.ContainsFunc(routes, func(r *route) bool { return servesAll(r.rule) })
 	guarded := preferring(routes, (*route).restricts)
 	main := guarded[0]
 	g.host = cmp.Or(g.host, main.host)

@@ -38,7 +38,8 @@ var verdicts = sync.OnceValue(func() map[string]verdict {
 	}
 	add(opened, "", `services services.* networks networks.* volumes volumes.* secrets secrets.* configs configs.*
 		S.build S.configs S.secrets S.deploy S.deploy.resources S.deploy.resources.limits S.deploy.resources.reservations
-		S.deploy.restart_policy S.networks S.networks.* S.volumes S.volumes.volume S.volumes.tmpfs S.post_start S.pre_stop`)
+		S.deploy.restart_policy S.networks S.networks.* S.volumes S.volumes.volume S.volumes.tmpfs S.post_start S.pre_stop
+		S.build.secrets`)
 	add(taken, "", `version name include
 		networks.*.name networks.*.driver networks.*.external networks.*.internal networks.*.attachable
 		volumes.*.name volumes.*.driver volumes.*.driver_opts volumes.*.external
@@ -55,7 +56,8 @@ var verdicts = sync.OnceValue(func() map[string]verdict {
 		S.pre_stop.command S.privileged S.profiles S.read_only S.restart S.scale S.security_opt S.shm_size S.stdin_open
 		S.stop_grace_period S.stop_signal S.sysctls S.tmpfs S.tty S.ulimits S.user S.volumes.type S.volumes.source
 		S.volumes.target S.volumes.read_only S.volumes.consistency S.volumes.bind S.volumes.volume.subpath
-		S.volumes.tmpfs.size S.volumes_from S.working_dir S.build.additional_contexts`)
+		S.volumes.tmpfs.size S.volumes_from S.working_dir S.build.additional_contexts S.build.secrets.source
+		S.build.secrets.target`)
 	add(taken, "", `S.labels S.label_file S.deploy.labels`) // see guardOf
 	add(noEffect, "no program on a rack reads them", `S.annotations S.build.labels S.volumes.volume.labels
 		networks.*.labels volumes.*.labels secrets.*.labels configs.*.labels`)
@@ -88,7 +90,8 @@ var verdicts = sync.OnceValue(func() map[string]verdict {
 		S.build.privileged S.build.entitlements`)
 	add(refused, "a rack has one runtime; for a GPU, write gpus", `S.runtime`)
 	add(refused, "a build has a Dockerfile in the source", `S.build.dockerfile_inline`)
-	add(refused, "a build gets the variables of the app as secrets instead", `S.build.secrets`)
+	add(noEffect, "the Dockerfile says who owns a secret, in its RUN --mount",
+		`S.build.secrets.uid S.build.secrets.gid S.build.secrets.mode`)
 	add(refused, "a rack has no plugins of Docker", `models S.models S.provider secrets.*.driver secrets.*.driver_opts
 		secrets.*.template_driver configs.*.template_driver`)
 	add(refused, "a rack mounts no images; copy the files in a Dockerfile", `S.volumes.image`)
@@ -103,7 +106,7 @@ var verdicts = sync.OnceValue(func() map[string]verdict {
 // notForResources are the keys that are taken for a service, and have no effect if it becomes a resource.
 var notForResources = strings.Fields(`cap_add cap_drop depends_on dns dns_opt dns_search domainname extra_hosts
 	healthcheck init read_only security_opt shm_size stdin_open stop_grace_period stop_signal sysctls tmpfs tty ulimits
-	user working_dir`)
+	user working_dir cpus gpus`)
 
 // checkKeys reports the keys that are refused, and those without effect.
 func (c *converter) checkKeys(model map[string]any) {
@@ -118,14 +121,13 @@ func (c *converter) checkKeys(model map[string]any) {
 	}
 	model["services"] = services
 
-	idle := map[string][][]string{} // the paths without effect, by the reason
+	idle := idleKeys{}
 	c.walk(model, "", nil, idle)
-	for _, name := range sortedKeys(c.databases) {
-		keys, _ := services[name].(map[string]any)
-		for _, key := range notForResources {
-			if why := "the rack runs and checks its resources in its own way"; keys[key] != nil {
-				idle[why] = append(idle[why], []string{"services", name, key})
-			}
+	for _, s := range c.services {
+		if keys, _ := services[s.Name].(map[string]any); c.databases[s.Name] != nil {
+			findIdleInResource(s, keys, idle)
+		} else {
+			c.findIdleValues(s, idle)
 		}
 	}
 	for _, why := range sortedKeys(idle) {
@@ -138,7 +140,7 @@ func (c *converter) checkKeys(model map[string]any) {
 }
 
 // walk finds the verdict of each key below a value. pattern is its path as verdicts has it.
-func (c *converter) walk(value any, pattern string, path []string, idle map[string][][]string) {
+func (c *converter) walk(value any, pattern string, path []string, idle idleKeys) {
 	items, _ := value.([]any)
 	for _, item := range items {
 		c.walk(item, pattern, path, idle)

@@ -22,6 +22,7 @@ import (
 
 	"slipway/api/pattern"
 	"slipway/internal/textfile"
+	"slipway/manifest/lines"
 	"slipway/source/internal/yamlsize"
 )
 
@@ -162,7 +163,7 @@ func (c *converter) open(path string) (string, error) {
 		return "", fmt.Errorf("read %s: %w", c.short(path), err)
 	}
 	text = textfile.Decode(text)
-	f, doc := file{name: c.short(path)}, yaml.Node{}
+	f, doc := file{name: c.short(path), text: text}, yaml.Node{}
 	if yaml.Unmarshal([]byte(text), &doc) == nil && len(doc.Content) > 0 { // else the library says what is wrong
 		f.root = doc.Content[0]
 		if large := yamlsize.Check(f.root); large != nil {
@@ -290,6 +291,9 @@ func (c *converter) explain(err error) {
 	if m := syntaxError.FindStringSubmatch(text); m != nil {
 		at.file, text = m[1], "not valid YAML: "+strings.TrimPrefix(text, "failed to parse "+m[1]+": ")
 		at.line, _ = strconv.Atoi(m[2]) // 0 if there is none
+		if line, hint := c.syntaxHint(at); hint != "" {
+			at.line, next = line, hint
+		}
 	} else if m := circleError.FindStringSubmatch(text); m != nil {
 		at, next = c.in(m[1], "depends_on"), "remove one of them from depends_on or links"
 	} else if m := contextError.FindStringSubmatch(text); m != nil {
@@ -305,6 +309,16 @@ func (c *converter) explain(err error) {
 		at = cmp.Or(c.written(word), at)
 	}
 	c.problem(at, "%s; %s", c.vars.spelled(text), next)
+}
+
+// syntaxHint returns what a manifest would be told about a syntax error at a place, and the line of its cause.
+func (c *converter) syntaxHint(at place) (line int, hint string) {
+	for _, f := range c.files {
+		if f.name == at.file {
+			return lines.Hint(f.text, max(1, at.line))
+		}
+	}
+	return 0, ""
 }
 
 // readFile reads a regular file of at most fileMax bytes.

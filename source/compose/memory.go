@@ -19,7 +19,8 @@ type memory struct {
 	Databases map[string]string `yaml:"databases,omitempty"`
 	// EnvFiles has the variable of the app for each name in each file.
 	EnvFiles map[string]map[string]string `yaml:"envFiles,omitempty"`
-	Secrets  map[string]secretMemory      `yaml:"secrets,omitempty"`
+	// Secrets has the secrets by their names, and as $NAME the variables that only builds get as secrets.
+	Secrets map[string]secretMemory `yaml:"secrets,omitempty"`
 	// Synced says when the volume of each path receives the source's files.
 	Synced map[string]syncMode `yaml:"synced,omitempty"`
 	// TCP has the ports of each service that were found not to speak HTTP.
@@ -30,6 +31,11 @@ type memory struct {
 	// keep it. ListsLocalURLs is false in the manifests of that version.
 	LocalURLs      map[string]uint32 `yaml:"localURLs,omitempty"`
 	ListsLocalURLs bool              `yaml:"listsLocalURLs,omitempty"`
+	// FollowsLabels means that Traefik's labels give services their URLs, see followLabels.
+	FollowsLabels bool `yaml:"followsLabels,omitempty"`
+	// BuildsGetVariables means that the app was built by version 0.6.0, which gave each build all of the app's variables.
+	// Its Dockerfiles may rely on that.
+	BuildsGetVariables bool `yaml:"buildsGetVariables,omitempty"`
 
 	// The rest of the manifest has these: the port with a URL of each service, and which run once.
 	urls map[string]string
@@ -74,7 +80,9 @@ func recall(manifest string) *memory {
 	m.Files, m.Closed = read.Files, read.Closed
 	maps.Copy(m.TCP, read.TCP)
 	m.LocalURLs, m.ListsLocalURLs = read.LocalURLs, read.ListsLocalURLs
+	m.FollowsLabels, m.BuildsGetVariables = read.FollowsLabels, read.BuildsGetVariables
 	var services map[string]struct {
+		Build    map[string]yaml.Node
 		Port     string
 		Once     bool
 		Internal bool
@@ -85,6 +93,7 @@ func recall(manifest string) *memory {
 	for name, s := range services {
 		m.urls[name], m.once[name] = s.Port[strings.LastIndexByte(s.Port, ':')+1:], s.Once
 		m.hasVolumes[name], m.public[name] = len(s.Volumes) > 0, s.Port != "" && !s.Internal
+		m.BuildsGetVariables = m.BuildsGetVariables || s.Build != nil && !hasKey(s.Build, "appVariables")
 		for _, entry := range s.Volumes {
 			source, _, _ := strings.Cut(entry.Value, ":")
 			m.groups.join(name, "/"+volumeName(source)) // no service has such a name

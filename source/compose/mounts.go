@@ -11,8 +11,11 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
+	"slipway/api/pattern"
 	"slipway/source/draft"
 )
+
+var bindOption = pattern.New(`(^|,) *r?bind *(,|$)`)
 
 // inheritVolumes replaces volumes_from by the mounts that it stands for, and a named volume that is a path by that.
 func (c *converter) inheritVolumes() {
@@ -21,7 +24,7 @@ func (c *converter) inheritVolumes() {
 		s.Volumes = c.volumesOf(*s)
 		for j, v := range s.Volumes {
 			options := c.project.Volumes[v.Source].DriverOpts
-			if v.Type == types.VolumeTypeVolume && strings.Contains(options["o"], "bind") {
+			if v.Type == types.VolumeTypeVolume && bindOption.MatchString(options["o"]) {
 				s.Volumes[j].Type, s.Volumes[j].Source = types.VolumeTypeBind, absolute(c.dir, options["device"])
 			}
 			if s.Volumes[j].Type == types.VolumeTypeBind { // one path has one name
@@ -69,6 +72,8 @@ func (c *converter) writeMounts(t *draft.Table, s types.ServiceConfig) {
 			mountMemory(t, v.Target, cmp.Or(v.Tmpfs, &types.ServiceVolumeTmpfs{}).Size)
 		case v.Type != types.VolumeTypeBind:
 			c.refuse(s.Name, []string{"volumes", v.Target}, "a mount of the type "+v.Type, "a rack has volumes and files")
+		case isNull(v.Source):
+			c.mountEmpty(t, v)
 		case p == nil, p.rel == "" && p.volume == "": // reported
 		case p.volume != "":
 			c.mountVolume(t, p.volume, v)
@@ -86,6 +91,13 @@ func (c *converter) writeMounts(t *draft.Table, s types.ServiceConfig) {
 	}
 	c.mountConfigs(t, s)
 	c.mountSecrets(t, s)
+}
+
+// mountEmpty mounts an empty file in the place of /dev/null.
+func (c *converter) mountEmpty(t *draft.Table, v types.ServiceVolumeConfig) {
+	if mount := mountConfig(t, c.config("empty", "value", ""), v.Target); !v.ReadOnly {
+		mount.Flag("writable", true)
+	}
 }
 
 func (c *converter) mountSecrets(t *draft.Table, s types.ServiceConfig) {
@@ -167,7 +179,7 @@ func (c *converter) mountConfigs(t *draft.Table, s types.ServiceConfig) {
 			value = c.required(at, "the external config "+use.Source, draft.Variable(use.Source))
 		case config.Environment != "":
 			value = c.required(at, "config "+use.Source, config.Environment)
-		case config.File != "":
+		case config.File != "" && !isNull(config.File):
 			rel, err := c.inside(config.File)
 			if err != nil {
 				c.problem(at, "config %s: %v", use.Source, err)

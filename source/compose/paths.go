@@ -54,11 +54,17 @@ var (
 // harmless are the paths of the host that many files mount, to get its time zone.
 var harmless = []string{"/etc/localtime", "/etc/timezone"}
 
+// isNull reports whether a path is /dev/null, which Compose files name in the place of an optional file.
+func isNull(source string) bool {
+	return filepath.ToSlash(strings.TrimPrefix(source, filepath.VolumeName(source))) == "/dev/null"
+}
+
 // findPaths decides what becomes of each path that is mounted.
 func (c *converter) findPaths() {
 	for _, s := range c.services {
 		for _, v := range s.Volumes {
-			if d := c.databases[s.Name]; v.Type == types.VolumeTypeBind && (d == nil || !d.holdsData(v)) {
+			if d := c.databases[s.Name]; v.Type == types.VolumeTypeBind && !isNull(v.Source) &&
+				(d == nil || !d.holdsData(v)) {
 				v.ReadOnly = v.ReadOnly || d != nil // a resource writes only to its data
 				c.findPath(s.Name, v)
 			}

@@ -138,12 +138,16 @@ func (c *converter) publishPorts(s types.ServiceConfig, found site) {
 	for _, p := range c.portsOf(s) {
 		fates = appendNew(fates, c.publishPort(s, p, found))
 	}
+	if found.labelled && found.published() {
+		fates = append(fates, fmt.Sprintf("port %d gets a URL, because Traefik served it; for its own host, add %s: "+
+			"{domain: %s}", found.Target, extension, cmp.Or(found.guard.host, "HOST")))
+	}
 	const most = 12 // a range has hundreds
 	if len(fates) > most {
 		fates = append(fates[:most], fmt.Sprintf("and so on for %d more", len(fates)-most))
 	}
 	say := c.note
-	if c.hasBalancer(s) {
+	if c.hasBalancer(s) || found.labelled && found.published() {
 		say = c.warn
 	}
 	if len(fates) > 0 {

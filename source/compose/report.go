@@ -15,6 +15,7 @@ import (
 // file is a Compose file, parsed only to find lines in it.
 type file struct {
 	name string
+	text string
 	root *yaml.Node // nil if it is not valid
 }
 

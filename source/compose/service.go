@@ -81,20 +81,8 @@ func (c *converter) writeImage(t *draft.Table, s types.ServiceConfig) {
 	if b.Target != "" {
 		t.Text("target", b.Target)
 	}
-	t.Some("args", c.buildArguments(s.Name, b))
+	c.writeBuildInputs(t, s.Name, b)
 	c.writeBases(t, b)
-}
-
-func (c *converter) buildArguments(service string, b *types.BuildConfig) (args []string) {
-	for _, key := range sortedKeys(b.Args) {
-		name := c.vars.value(key)
-		if value := b.Args[key]; value != nil {
-			args = append(args, name+"="+c.vars.text(*value, service, "arg", name))
-		} else if _, ok := c.vars.lookup(name); ok {
-			args = append(args, name+"="+c.vars.text(c.vars.refer(name)))
-		}
-	}
-	return args
 }
 
 // writeProcess writes how the process is started and stopped.

@@ -17,6 +17,8 @@ type site struct {
 	// wanted means that the file publishes it, and needed that it must not stay private: the user has asked for its URL,
 	// or the app has it already.
 	wanted, needed bool
+	// labelled means that only Traefik's labels make it wanted.
+	labelled bool
 }
 
 // published reports whether the service gets its URL.
@@ -31,6 +33,7 @@ func (c *converter) findSites() map[string]site {
 			anyPublic = anyPublic || sites[s.Name].Target != 0 && !sites[s.Name].private
 		}
 	}
+	c.followLabels(sites)
 	local := map[string]uint32{}
 	for _, s := range c.services {
 		found, name := sites[s.Name], c.names[s.Name]
@@ -71,7 +74,7 @@ func (c *converter) siteOf(s types.ServiceConfig) site {
 		return found
 	}
 	found.port = mainPort(ports, func(p port) bool { return p.private && (!stores || p.declared() || found.needed) })
-	if found.Target == 0 && len(s.Expose) == 1 && (found.needed || found.guard.host != "") {
+	if found.Target == 0 && len(s.Expose) == 1 && (found.needed || found.guard.host != "" || found.guard.served) {
 		found.port = unpublished(portNumber(strings.TrimSuffix(s.Expose[0], "/tcp")))
 	}
 	return found
