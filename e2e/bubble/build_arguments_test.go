@@ -80,11 +80,11 @@ func (k *bakery) bake(a *api.Assignment, report func([]api.Pull)) (map[api.Servi
 // serves waits until the rack is idle, and checks what is in an app's image and how many builds the rack has run.
 func (k *bakery) serves(app api.AppName, value, host string, builds int) {
 	k.t.Helper()
-	k.has(app, fmt.Sprintf("%s [SITE=%s/] 1 base1", value, host), builds)
+	k.runsImage(app, fmt.Sprintf("%s [SITE=%s/] 1 base1", value, host), builds)
 }
 
-// has is serves for any content.
-func (k *bakery) has(app api.AppName, want string, builds int) {
+// runsImage is serves for any content.
+func (k *bakery) runsImage(app api.AppName, want string, builds int) {
 	k.t.Helper()
 	time.Sleep(2 * time.Minute) // virtual time
 	a, err := k.App(k.ctx, app)
@@ -201,20 +201,20 @@ func TestImagesFollowTheAddressOfTheirApp(t *testing.T) {
 			"Dockerfile": "FROM busybox\nARG ADDRESS\n",
 		}.dir(k.rack)
 		k.types("slipway deploy -a copy " + source)
-		k.has("copy", k.urlOf("copy"), 2)
+		k.runsImage("copy", k.urlOf("copy"), 2)
 		k.types("slipway env set OTHER=1 --promote -a copy")
-		k.has("copy", k.urlOf("copy"), 2)
+		k.runsImage("copy", k.urlOf("copy"), 2)
 
 		k.types("slipway apps create production")
 		k.types("slipway promote --from copy -a production", "build argument ADDRESS")
-		k.has("production", k.urlOf("production"), 3)
+		k.runsImage("production", k.urlOf("production"), 3)
 		k.types("slipway env set DOMAIN=shop.example --promote -a production", "build argument ADDRESS")
-		k.has("production", "https://shop.example", 4)
+		k.runsImage("production", "https://shop.example", 4)
 
 		k.types("slipway apps rename copy store --yes")
-		k.has("store", k.urlOf("store"), 5)
+		k.runsImage("store", k.urlOf("store"), 5)
 		k.types("slipway env set OTHER=2 --promote -a store")
-		k.has("store", k.urlOf("store"), 5)
+		k.runsImage("store", k.urlOf("store"), 5)
 	})
 }
 
@@ -227,9 +227,9 @@ func TestAComposeBuildFollowsOnlyItsArguments(t *testing.T) {
 		}.dir(k.rack)
 		k.types("slipway deploy -a copy " + source)
 		k.types("slipway env set MODE=test --promote -a copy")
-		k.has("copy", k.urlOf("copy")+"/a", 2)
+		k.runsImage("copy", k.urlOf("copy")+"/a", 2)
 		k.types("slipway env set ADDRESS=elsewhere --promote -a copy", "build argument ADDRESS")
-		k.has("copy", "elsewhere", 3)
+		k.runsImage("copy", "elsewhere", 3)
 	})
 }
 
