@@ -9,7 +9,7 @@ import (
 
 // SharedImage is an image in the rack that belongs to no app. Builds use it with FROM, and services with image.
 type SharedImage struct {
-	Name   string    `json:"name"` // "golang:1.26"
+	Name   string    `json:"name"` // "golang:1.27"
 	Digest string    `json:"digest"`
 	Pushed time.Time `json:"pushed"`
 }
@@ -19,7 +19,7 @@ var (
 	imageTag         = pattern.New(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
 )
 
-// SharedName returns the repository and tag in the rack's registry for an image name that builds use: golang:1.26 is
+// SharedName returns the repository and tag in the rack's registry for an image name that builds use: golang:1.27 is
 // in library/golang, as on Docker Hub, and ghcr.io/org/tool:2 in org/tool. The default tag is latest. Podman adds
 // localhost/ to the names of its own images.
 func SharedName(name string) (repository, tag string, err error) {
@@ -41,14 +41,14 @@ func SharedName(name string) (repository, tag string, err error) {
 	switch {
 	case strings.Contains(name, "@"):
 		return "", "", Errorf(CodeInvalid,
-			"image %.200q is named by its digest; give it a name with a tag, such as golang:1.26", name)
+			"image %.200q is named by its digest; give it a name with a tag, such as golang:1.27", name)
 	case foreign && !hub && !strings.Contains(repository, "/"):
 		return "", "", Errorf(CodeInvalid,
 			"image %.200q would have the name of an app in the rack; give it one without a registry, such as %.100s:%.100s",
 			name, repository, tag)
 	case !sharedRepository.MatchString(repository) || len(repository) > 255 ||
 		!imageTag.MatchString(tag) || len(tag) > 128:
-		return "", "", Errorf(CodeInvalid, "%.200q is no name of an image; write one such as golang:1.26 or org/tool:2", name)
+		return "", "", Errorf(CodeInvalid, "%.200q is no name of an image; write one such as golang:1.27 or org/tool:2", name)
 	}
 	return repository, tag, nil
 }

@@ -6095,7 +6095,7 @@ func (*ListImagesRequest) Descriptor() ([]byte, []int) {
 
 type PushImageRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Names for the images, "golang:1.26": in the first message, and all of one repository. An image of
+	// Names for the images, "golang:1.27": in the first message, and all of one repository. An image of
 	// the archive gets those that it has there; a single one gets all.
 	Names         []string `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
 	Chunk         []byte   `protobuf:"bytes,2,opt,name=chunk,proto3" json:"chunk,omitempty"`
