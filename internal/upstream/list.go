@@ -72,11 +72,11 @@ const (
 var defaultVersions = []Versions{
 	{
 		Date: "2026-12", Node: "24", Python: "3.13", Ruby: "3.4", SiteRuby: "3.3", PHP: "8.4", Go: "1", Java: "21",
-		Elixir: "1.18", DotNet: "8.0", Debian: "bookworm", PNPM: "10",
+		Elixir: "1.18", DotNet: "8.0", Debian: "bookworm", PNPM: "10", PGVector: "17",
 	},
 	{
 		Date: "2027-01", Node: "26", Python: "3.14", Ruby: "4.0", SiteRuby: "3.3", PHP: "8.5", Go: "1.27", Java: "25",
-		Elixir: "1.20", DotNet: "10.0", Debian: "trixie", PNPM: "10",
+		Elixir: "1.20", DotNet: "10.0", Debian: "trixie", PNPM: "10", PGVector: "18",
 	},
 }
 
@@ -88,6 +88,7 @@ const (
 	Alpine   = "alpine:3"
 	Nginx    = "nginx:1-alpine"
 	Composer = "composer:2"
+	PGVector = "pgvector/pgvector:pg"
 	PIE      = "ghcr.io/php/pie:1-bin"
 	Hugo     = "ghcr.io/gohugoio/hugo"
 	DotNet   = "mcr.microsoft.com/dotnet/"

@@ -15,6 +15,8 @@ type Versions struct {
 	Node, Python, Ruby, PHP, Go, Java, Elixir, DotNet string
 	// SiteRuby runs generators of static sites, and Debian runs programs in Rust.
 	SiteRuby, Debian, PNPM string
+	// PGVector is the version of Postgres for an app that needs that extension.
+	PGVector string
 }
 
 // CurrentVersions returns the versions that a new app gets.
@@ -117,6 +119,7 @@ func Defaults() (all []Default) {
 		"node:" + v.Node + "-slim", "python:" + v.Python + "-slim", "python:" + v.Python + "-slim-" + OldDebian,
 		"ruby:" + v.Ruby + "-slim", "elixir:" + v.Elixir + "-slim", "debian:" + OldDebian + "-slim",
 		PIE, Hugo + ":latest", DotNet + "sdk:" + v.DotNet, "pnpm@" + v.PNPM, "yarn@" + Yarn, "bun@" + Bun, Goose, Migrate,
+		PGVector + v.PGVector,
 	} {
 		add(name, "")
 	}

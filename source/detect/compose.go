@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"slipway/internal/engines"
+	"slipway/internal/upstream"
 )
 
 // composed is what a Compose file for development tells about the app beside it.
@@ -184,7 +185,7 @@ func imageResource(image string) Resource {
 	image = compiled(`\$\{\w+:?-([^}]*)\}`).ReplaceAllString(image, "$1")
 	name, tag, _ := strings.Cut(image[strings.LastIndex(image, "/")+1:], ":")
 	if name == "pgvector" {
-		return Resource{Type: "postgres", Image: "pgvector/pgvector:pg" + cmp.Or(find(`pg(\d+)`, tag), "17")}
+		return Resource{Type: "postgres", Image: upstream.PGVector + find(`pg(\d+)`, tag)}
 	}
 	for _, e := range detectable() {
 		if e.Type != name && !slices.Contains(e.Detection.ImageNames, name) {
@@ -215,6 +216,9 @@ func (l *detector) readCompose() {
 	var rest []string
 	for _, s := range doc.all("services") {
 		if r := imageResource(s.peek("image")); r.Type != "" {
+			if r.Image == upstream.PGVector { // its tag names no version
+				r.Image = l.pgvector("")
+			}
 			if slices.Contains(l.ignored, family(r.Type)) {
 				continue
 			}

@@ -185,7 +185,7 @@ func (l *detector) extendPostgres() {
 	}
 	switch name, extension := l.search(needs, append([]string{".sql"}, programEndings...)...); strings.ToLower(extension) {
 	case "vector":
-		r.Image, r.Version = "pgvector/pgvector:pg"+cmp.Or(r.Version, "17"), ""
+		r.Image, r.Version = l.pgvector(r.Version), ""
 		l.decide("pgvector", name)
 	case "postgis":
 		r.Type, r.Version = "postgis", ""

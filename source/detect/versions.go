@@ -24,6 +24,11 @@ func defaultVersions(liveDockerfile string) upstream.Versions {
 	return upstream.VersionsOf(find(`(?m)^`+defaultsComment+`(\S+)$`, liveDockerfile))
 }
 
+// pgvector returns the image with that extension for a version of Postgres. Without one, a live app keeps its own.
+func (l *detector) pgvector(version string) string {
+	return upstream.PGVector + cmp.Or(version, find(upstream.PGVector+`(\d+)`, l.LiveManifest), l.usual.PGVector)
+}
+
 // recordVersions adds the comments to a Dockerfile that the rack holds.
 func (l *detector) recordVersions() {
 	if l.WithoutFile && l.Dockerfile != "" {
