@@ -49,7 +49,7 @@ func TestAServerThatLostAFileSaysSo(t *testing.T) {
 	}
 	again := start(t, cfg)
 	<-again.Ready()
-	if now := again.store.View().Rack(); now != rack {
+	if now := again.store.View().Rack(); now.ClusterID != rack.ClusterID || !now.Created.Equal(rack.Created) {
 		t.Errorf("the rack is %+v, it was %+v", now, rack)
 	}
 }
