@@ -3,6 +3,7 @@ package detect
 import (
 	"cmp"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -126,10 +127,8 @@ const Beside = "slipway.Dockerfile"
 // readDockerfile reads the stage for production.
 func (l *detector) readDockerfile(file string, b Build) {
 	d := declaredBy(l.read(file), b.Target)
-	production := slices.IndexFunc(d.stages,
-		func(name string) bool { return matches(`^(?:prod|release|runner|runtime)`, name) })
-	if b.Target == "" && production >= 0 && matches(`^(?:dev|test|debug)`, d.name) {
-		b.Target = d.stages[production]
+	if stage := l.stageToBuild(d); b.Target == "" && stage != "" {
+		b.Target = stage
 		d = declaredBy(l.read(file), b.Target)
 	}
 	if stage := d.usualProcessor(); b.Target == "" && stage != "" {
@@ -151,6 +150,24 @@ func (l *detector) readDockerfile(file string, b Build) {
 		passes := l.wraps() || l.isArguments(web) || l.afterEntrypoint(web) != web
 		l.startWith(strings.TrimSpace(when(passes, strings.Join(d.entrypoint, " ")) + " " + web))
 	}
+}
+
+// stageToBuild returns the stage for production if the last one is for development; otherwise "". A live app that
+// was built from a last stage such as app-dev keeps it.
+func (l *detector) stageToBuild(d *declared) string {
+	wanted := `^(?:prod|release|runner|runtime)`
+	prefix := find(`^(.+[-_])(?:dev|development|test|debug)$`, d.name)
+	switch {
+	case matches(`^(?:dev|test|debug)`, d.name):
+	case prefix != "" && (l.LiveManifest == "" || matches(`target: "?`+regexp.QuoteMeta(prefix), l.LiveManifest)):
+		wanted = `^` + regexp.QuoteMeta(prefix) + `(?:prod|production|release|runner|runtime)$`
+	default:
+		return ""
+	}
+	if at := slices.IndexFunc(d.stages, func(name string) bool { return matches(wanted, name) }); at >= 0 {
+		return d.stages[at]
+	}
+	return ""
 }
 
 // startWith records what web runs in the app's own image.
@@ -237,12 +254,7 @@ func (l *detector) ownPort(s stack) {
 	case matches(`\$\{?PORT\b`, d.start):
 		l.listen(8080, d.file+" reads the variable PORT")
 	default:
-		port, from := s.port()
-		for _, e := range l.platforms {
-			if port == 0 && !e.earlier {
-				port, from = e.port, e.file
-			}
-		}
+		port, from := l.unexposedPort(s, command)
 		if port != 0 {
 			l.listen(port, from)
 			return
@@ -250,6 +262,21 @@ func (l *detector) ownPort(s stack) {
 		l.PortCheck = d.file + l.forManifest(" has no EXPOSE: set the port of web in slipway.yml, if it answers requests")
 		l.check("%s", l.PortCheck)
 	}
+}
+
+// unexposedPort returns the port of an app whose Dockerfile names none. One that a file states beats the usual one of
+// the app's server.
+func (l *detector) unexposedPort(s stack, command string) (port int, from string) {
+	port, from = s.port()
+	if bound := commandPort(l.withGunicornBind(command)); bound != 0 {
+		return bound, "the settings of gunicorn"
+	}
+	for _, e := range l.platforms {
+		if !e.earlier && (port == 0 || e.port != 0 && e.port != dokkuPort) {
+			port, from = e.port, e.file
+		}
+	}
+	return port, from
 }
 
 // fitDockerfile fits the services to the app's own Dockerfile, and says what will go wrong with it.

@@ -137,7 +137,8 @@ func (l *detector) readPlatforms() {
 			l.check("%s gives %s an address on localhost: change that in slipway.yml", p.file, strings.Join(e.nearby, ", "))
 		}
 	}
-	for _, name := range l.glob("netlify.toml", "vercel.json", "app.yaml", "nixpacks.toml", "Aptfile", "Procfile.*") {
+	for _, name := range l.glob("netlify.toml", "vercel.json", "app.yaml", "nixpacks.toml", "Aptfile", "Procfile.*",
+		"CHECKS", "DOKKU_SCALE", ".buildpacks") {
 		if !matches(`^Procfile\.(?:dev|windows|local)`, name) {
 			l.check("%s is not read: move what it says and the app needs to slipway.yml or the Dockerfile", name)
 		}
@@ -264,6 +265,7 @@ func (e *elsewhere) hasOutsideDatabase() bool {
 // takeProcesses makes the services: those of the framework, and those of other platforms.
 func (l *detector) takeProcesses() {
 	l.Services = append([]Service{l.web}, l.workers...)
+	l.runProcfileInRoot()
 	for _, e := range l.platforms {
 		l.takeHooks(e)
 		for _, s := range e.services {
@@ -308,6 +310,8 @@ func (l *detector) takeHooks(e *elsewhere) {
 func (l *detector) process(s *Service, e *elsewhere) {
 	at := slices.IndexFunc(l.Services, func(known Service) bool { return known.Name == s.Name })
 	switch {
+	case at < 0 && s.Command == "" && !e.earlier && !l.closed && l.hasCommandFor(s.Name): // in a later file
+		at, l.Services = len(l.Services), append(l.Services, Service{Name: s.Name})
 	case at < 0 && s.Command == "":
 		l.check("%s has no command for %s, so it is left out", e.file, s.Name)
 		return
@@ -334,6 +338,10 @@ func (l *detector) process(s *Service, e *elsewhere) {
 	}
 	l.undecide(`^` + s.Name + `: `)
 	l.decide(s.Name+": "+s.Command, e.file)
+}
+
+func (l *detector) hasCommandFor(service string) bool {
+	return slices.ContainsFunc(l.platforms, func(e *elsewhere) bool { return e.command(service) != "" })
 }
 
 // takeProbes gives a service the health checks that another platform has for it. They replace the guess that it has a
@@ -366,10 +374,7 @@ func (l *detector) replaceCommand(command string) bool {
 
 // fitCommand gives web the port that its command names.
 func (l *detector) fitCommand(web *Service, command, from string) {
-	if strings.Contains(command, "gunicorn") && !matches(`\s(?:-b|--bind)\b`, command) {
-		file := cmp.Or(find(`\s(?:-c|--config)[ =](\S+\.py)`, command), "gunicorn.conf.py")
-		command += " " + find(`(?m)^bind\s*=\s*\[?["']([^"']+)`, l.code(path.Clean(file)))
-	}
+	command = l.withGunicornBind(command)
 	if port := commandPort(command); port != 0 && port != web.Port && !strings.Contains(command, "PORT:-") {
 		web.Port = port
 		l.undecide(`^port `)
@@ -380,6 +385,18 @@ func (l *detector) fitCommand(web *Service, command, from string) {
 		l.check("the command of web in %s listens on localhost, where no request arrives: add 0.0.0.0 to it in the "+
 			"Dockerfile", from)
 	}
+}
+
+// withGunicornBind adds the address from gunicorn's settings to a command that names none.
+func (l *detector) withGunicornBind(command string) string {
+	if !strings.Contains(command, "gunicorn") || matches(`\s(?:-b|--bind)\b`, command) {
+		return command
+	}
+	file := path.Clean(cmp.Or(find(`\s(?:-c|--config)[ =](\S+\.py)`, command), "gunicorn.conf.py"))
+	if path.IsAbs(file) { // its first directory is where the image has the source
+		_, file, _ = strings.Cut(file[1:], "/")
+	}
+	return command + " " + find(`(?m)^bind\s*=\s*\[?["']([^"']+)`, l.code(file))
 }
 
 // commandTools returns the step that installs programs which other platforms have, and their commands use.
