@@ -122,6 +122,13 @@ func TestLabelsPublishANewAppButNotALiveOne(t *testing.T) {
 	equal(t, d.urls(), []string{"web:9000"})
 }
 
+func TestAPortThatTraefikForwardedIsNamed(t *testing.T) {
+	const labels = "R.a.rule=Host(`a.example`); traefik.http.services.a.loadbalancer.server.port=3000; " +
+		"traefik.tcp.routers.s.rule=HostSNI(`*`); traefik.tcp.services.s.loadbalancer.server.port=22"
+	d := deploy(t, Options{Dir: project(t, labelled("init: true", labels))})
+	contains(t, strings.Join(d.Warnings, "\n"), "port 3000 gets a URL", "port 22/tcp, which Traefik forwarded, is not published")
+}
+
 func TestLabelsPublishOnlyWhatTraefikServedToAll(t *testing.T) {
 	const port, host = "traefik.http.services.a.loadbalancer.server.port=9000", "R.a.rule=Host(`a.example`)"
 	for _, c := range []struct{ keys, labels, want string }{

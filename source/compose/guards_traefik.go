@@ -2,11 +2,14 @@ package compose
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/compose-spec/compose-go/v2/types"
 
 	"slipway/api/pattern"
 )
@@ -14,6 +17,7 @@ import (
 var (
 	traefikRouter = pattern.New(`^traefik\.(http|tcp)\.routers\.([^.]+)\.`)
 	traefikPort   = pattern.New(`^traefik\.(http\.services\.[^.]+\.loadbalancer\.server\.)?port$`)
+	traefikStream = pattern.New(`^traefik\.(tcp|udp)\.services\.[^.]+\.loadbalancer\.server\.port$`)
 	traefikScheme = pattern.New(`^traefik\.(http\.services\.[^.]+\.loadbalancer\.server\.scheme|protocol)$`)
 	traefikHost   = pattern.New("Host\\(`([\\w.-]+)`")
 	// narrowRule matches the rules that let only some clients or requests through.
@@ -78,6 +82,23 @@ func (c *converter) readTraefik(g *guard, labels map[string]string) {
 	}
 	g.addRoutes(c.vars, routes)
 	g.served = g.served && protocol == "http"
+}
+
+// unpublishedStreams names the TCP and UDP ports of a service that only Traefik published.
+func (c *converter) unpublishedStreams(s types.ServiceConfig) (fates []string) {
+	labels := c.labelsOf(s)
+	for _, key := range sortedKeys(labels) {
+		m := traefikStream.FindStringSubmatch(key)
+		if m == nil || isOff(c.vars.value(labels["traefik.enable"])) {
+			continue
+		}
+		number := portNumber(c.vars.value(labels[key]))
+		if !slices.ContainsFunc(s.Ports, func(p types.ServicePortConfig) bool { return p.Target == number }) {
+			fates = append(fates, fmt.Sprintf("port %d/%s, which Traefik forwarded, is not published; to publish it, "+
+				"list it under ports", number, m[1]))
+		}
+	}
+	return fates
 }
 
 func portNumber(text string) uint32 {

@@ -142,6 +142,7 @@ func (c *converter) publishPorts(s types.ServiceConfig, found site) {
 		fates = append(fates, fmt.Sprintf("port %d gets a URL, because Traefik served it; for its own host, add %s: "+
 			"{domain: %s}", found.Target, extension, cmp.Or(found.guard.host, "HOST")))
 	}
+	fates = append(fates, c.unpublishedStreams(s)...)
 	const most = 12 // a range has hundreds
 	if len(fates) > most {
 		fates = append(fates[:most], fmt.Sprintf("and so on for %d more", len(fates)-most))
