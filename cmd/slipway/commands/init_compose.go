@@ -42,13 +42,17 @@ func (s CLI) initFromCompose(ctx context.Context, r source.Request) (done bool, 
 	if err := create(root, name, manifest.SchemaLine+m.Text); err != nil {
 		return true, fmt.Errorf("write %s: %w", name, err)
 	}
-	doc := written{Wrote: []string{name}, Kept: []string{}, Checks: append([]string{}, m.Compose.Warnings...)}
+	doc := written{Wrote: []string{name}, Kept: []string{}, Checks: append([]string{}, m.Compose.Notes...)}
 	for _, service := range m.Compose.Services {
 		doc.Decisions = append(doc.Decisions, detect.Decision{What: service, From: m.Name})
 	}
 	if set := slices.Sorted(maps.Keys(m.Compose.Set)); len(set) > 0 {
-		doc.Checks = append(doc.Checks, fmt.Sprintf("%s has no values for %s. To give them to the app, deploy once with: "+
-			"slipway deploy -m %s", name, strings.Join(set, ", "), m.Name))
+		how := "deploy once with: slipway deploy -m " + m.Name
+		if len(m.Compose.Files) > 1 { // -m would read only one of them
+			how = "move it out of the directory, run slipway deploy once, and move it back"
+		}
+		doc.Checks = append(doc.Checks, fmt.Sprintf("%s has no values for %s. To give them to the app, %s", name,
+			strings.Join(set, ", "), how))
 	}
 	writeSchema(root, &doc)
 	doc.Checks = append(doc.Checks, detect.Review(root.FS(), source.GitFacts(ctx, s.Shell, dir), m.Name, m.Text)...)
