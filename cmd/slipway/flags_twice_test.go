@@ -44,7 +44,7 @@ func TestAFlagGivenTwice(t *testing.T) {
 		"-a one ps -atwo":                                       "--app is given more than once",
 		"logs --grep secret --filter other":                     "--filter is given more than once",
 		"deploy --wait --wait=false":                            "--wait is given more than once",
-		"deploy --build-args A=secret --build-args A=2":         `gives "A" two different values`,
+		"builds test -e A=secret -e A=2":                        `gives "A" two different values`,
 		"jobs run x -e A=secret -e A=2":                         `gives "A" two different values`,
 		"import nomad job.hcl --var A=secret --var A=2":         `gives "A" two different values`,
 		"jobs run x --after JAAAAAAAAAA --after=":               "--after is empty",

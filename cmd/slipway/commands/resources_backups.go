@@ -114,7 +114,7 @@ func (s CLI) getBackupCommand() *cobra.Command {
 			"dump, as from `slipway resources export`. For volumes, you get a tar archive\n" +
 			"with one directory for each volume. If the download fails, no partial file is\n" +
 			"left behind.",
-		Example: "  slipway backups get KABCDEFGHIJ -f shop.sql\n  slipway backups get KBCDEFGHIJK | tar -x",
+		Example: "  slipway backups get KABCDEFGHIJ -f shop.sql\n  slipway backups get KBCDEFGHIJK -f files.tar",
 		Check:   func(context.Context, []string) error { return s.CheckOutput(file) },
 		Run: s.OnApp(func(ctx context.Context, c shell.Call) error {
 			write := func(w io.Writer) error { return c.Rack.ReadBackup(ctx, c.App, api.BackupID(c.Args[0]), w) }
