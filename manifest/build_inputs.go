@@ -52,7 +52,8 @@ func (l *loader) inheritAddresses(s *Service) {
 			continue
 		}
 		value, unfilled := l.replaceAddresses(l.env[name])
-		if l.deliver(s.node, len(value)); unfilled != "" {
+		l.deliver(s.node, len(value))
+		if unfilled != "" {
 			in.Unknown = values.With(in.Unknown, name, unfilled)
 			continue
 		}
@@ -108,7 +109,8 @@ func (l *loader) beforeBuild(n *tree.Node) (early earlyValue) {
 			v = l.variableBeforeBuild(name, plain)
 			seen[reference{name, plain}] = v
 		}
-		if early.addressed = early.addressed || v.addressed; v.late && !known {
+		early.addressed = early.addressed || v.addressed
+		if v.late && !known {
 			early.unknown = "${" + name + "}"
 		}
 		return v.value, v.set

@@ -93,8 +93,8 @@ func (m *Manifest) unmountedNotes() (notes []string) {
 }
 
 // CheckNew returns a *Problems if a service would not get the storage that it asks for, or a timer's schedule is
-// ambiguous, unless it is the same in Options.Deployed. Load only warns of that, so that deployed apps go on. A new build
-// is refused.
+// ambiguous, unless it is the same in Options.Deployed. Load only warns of that, so that deployed apps go on. A new
+// build is refused.
 func (m *Manifest) CheckNew() error {
 	if len(m.refusals) == 0 {
 		return nil

@@ -9,7 +9,7 @@ import (
 func TestReleasedVersionsStayListed(t *testing.T) {
 	want := Versions{
 		Date: "2026-12", Node: "24", Python: "3.13", Ruby: "3.4", SiteRuby: "3.3", PHP: "8.4", Go: "1", Java: "21",
-		Elixir: "1.18", DotNet: "8.0", Debian: "bookworm", PNPM: "10",
+		Elixir: "1.18", DotNet: "8.0", Debian: "bookworm", PNPM: "10", PGVector: "17",
 	}
 	if got := VersionsOf(""); got != want {
 		t.Errorf("the apps of version 0.6 get %+v", got)

@@ -13,8 +13,8 @@ import (
 )
 
 // A Compose file that is written for a reverse proxy tells that proxy who may use a service. The router replaces the
-// proxy, so the service gets a URL only if the router can enforce all of that. followLabels decides whether labels alone
-// publish a service.
+// proxy, so the service gets a URL only if the router can enforce all of that. followLabels decides whether labels
+// alone publish a service.
 
 // guard is what a proxy is told about the access to a service.
 type guard struct {

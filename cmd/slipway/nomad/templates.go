@@ -73,7 +73,8 @@ func (t *task) readTemplate(n *node) error {
 	return nil
 }
 
-// readPerms reports whether a template's mode makes it executable. A file of a manifest has no other permissions.
+// readPerms reports whether a template's mode makes it executable. Every user can read a file of a manifest,
+// so a narrower mode is reported.
 func (t *task) readPerms(perms *node, isEnv bool) (executable bool) {
 	mode, err := strconv.ParseUint(t.peek(perms), 8, 12)
 	switch {
@@ -81,11 +82,8 @@ func (t *task) readPerms(perms *node, isEnv bool) (executable bool) {
 		return false
 	case mode&0o111 == 0 && mode&0o444 == 0o444:
 		perms.ignore("every user can read the file")
-	case mode&0o111 == 0, isEnv:
-	case mode&0o555 == 0o555:
+	case mode&0o555 == 0o555 && !isEnv:
 		perms.take()
-	default:
-		perms.take().change("every user can read and execute the file")
 	}
 	return mode&0o111 != 0
 }

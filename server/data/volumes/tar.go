@@ -68,7 +68,9 @@ func tarHeader(e *filetree.Entry) *tar.Header {
 var xattrEscapes = strings.NewReplacer("%", "%25", "=", "%3D")
 
 // writeContents writes the chunks of a file after checking their hashes, and zeros around them.
-func writeContents(ctx context.Context, w io.Writer, e *filetree.Entry, packs *packReader, codec *filetree.Codec) error {
+func writeContents(
+	ctx context.Context, w io.Writer, e *filetree.Entry, packs *packReader, codec *filetree.Codec,
+) error {
 	var at int64
 	for _, c := range e.Chunks {
 		data, err := packs.read(ctx, c)
