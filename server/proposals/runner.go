@@ -106,6 +106,9 @@ func (rn *Runner) nextStep(v *state.View, p *state.Proposal) gateWork {
 		return command(state.EndProposal{Proposal: p.Key(), Status: api.ProposalFailed, Cause: p.Problem})
 	}
 	a, _ := v.App(p.App)
+	if op := a.Operations.Open(); op != nil && op.Kind == api.OpRename && op.Exclusive {
+		return nil // the app can neither build nor deploy until it runs under its new name
+	}
 	orFail := func(step func(context.Context, *state.View, *api.App, *state.Proposal) error) gateWork {
 		return rn.noteStall(p, func(ctx context.Context) error { return rn.failOn(ctx, p, step(ctx, v, a, p)) })
 	}
