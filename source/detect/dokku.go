@@ -10,6 +10,9 @@ import (
 // dokkuPort is the port that Dokku gives a process in the variable PORT, unless its Dockerfile exposes another.
 const dokkuPort = 5000
 
+// appJSONKey matches a key that an app.json has only for Heroku or Dokku.
+const appJSONKey = `["']?\b(?:addons|buildpacks|cron|env|formation|healthchecks|scripts)["']?\s*:`
+
 // appJSON reads an app.json, with the keys that Dokku adds to those of Heroku.
 func appJSON(e *elsewhere, s *setting) {
 	heroku(e, s)

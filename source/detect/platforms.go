@@ -116,7 +116,11 @@ func (l *detector) readPlatforms() {
 	l.procfile()
 	for _, p := range platformFiles {
 		s, err := l.parse(p.file)
-		if err != nil {
+		switch {
+		case err == nil:
+		case p.file == "app.json" && !matches(appJSONKey, l.read(p.file)): // other tools use that name too
+			l.decide("app.json is for another tool", "it has no key of Heroku or Dokku")
+		default:
 			l.refuse(p.file, "%v", err)
 		}
 		if s == nil || s.at("expo") != nil || s.at("displayName") != nil { // apps for phones have an app.json too
