@@ -16,6 +16,7 @@ func TestStoredSecretsLoseNothing(t *testing.T) {
 		Drains: map[api.ResourceName]api.DrainTarget{"logs": {URL: "tcp://logs.test:514"}}, Placeholders: true,
 		Logins:   map[api.ServiceName]api.DatabaseLogin{"resource-db": env},
 		Replaced: map[string]*string{"A": new("x"), "B": nil}, Mailless: &api.ReleaseSecrets{Env: env},
+		Inputs:  api.ServiceInputs{"web": {Args: env}},
 		Imports: map[api.ResourceName]string{"db": "y"},
 		Jobs:    map[api.JobName]api.JobSecrets{"j": {Command: []string{"x"}}},
 	}
