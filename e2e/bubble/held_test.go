@@ -60,7 +60,9 @@ func TestAResourceIsAddedWithAVersionOrAnImage(t *testing.T) {
 		for name, image := range map[string]string{
 			"database": "postgres:15", "redis": "mirror.test/redis:8.0", "old": "mysql:8.0",
 		} {
-			r.types("slipway resources info "+name+" -a shop", image)
+			if got, err := r.Resource(r.ctx, "shop", api.ResourceName(name)); err != nil || got.Image != image {
+				t.Errorf("%s runs %q, want %s: %v", name, got.Image, image, err)
+			}
 		}
 		for flags, want := range map[string]string{
 			"postgres --version 16": "has a resource database already", "s3 --version 2": "part of Slipway",

@@ -89,32 +89,32 @@ func (s *ledgerApp) takePatches() {
 		_, err := s.tries(patchCommand + flags)
 		s.refused(err, want)
 	}
-	good := s.publishPostgres("18.6")
-	s.types(patchCommand+" --version 18", "it now runs 18.6; backup ")
-	primary := s.servesWith("18.6", good)
+	good := s.publishPostgres("17.6")
+	s.types(patchCommand+" --version 17", "it now runs 17.6; backup ")
+	primary := s.servesWith("17.6", good)
 
 	s.types(patchCommand, "no newer image")
-	fails(" --version 18", "runs postgres:18 already")
+	fails(" --version 17", "runs postgres:17 already")
 	s.ledger.with(func() { s.ledger.tagged = &api.Image{} })
 	fails("", "429 Too Many Requests")
-	s.publishPostgres("18.2")
-	fails("", "older than 18.6")
-	bad := s.publishPostgres("18.7")
+	s.publishPostgres("17.2")
+	fails("", "older than 17.6")
+	bad := s.publishPostgres("17.7")
 	s.ledger.with(func() { s.ledger.dumpFailsAfter = time.Second })
 	fails("", "its backup failed")
 	s.ledger.with(func() { s.ledger.dumpFailsAfter, s.ledger.crashing = 0, bad.Ref() })
 	s.deployImages("shop", s.manifest, "web", "uploads", "resource-usual")
-	if s.servesWith("18.6", good) != primary {
+	if s.servesWith("17.6", good) != primary {
 		s.t.Error("the database has restarted without a patch")
 	}
 
 	fails("", "the new image does not start")
-	s.servesWith("18.6", good)
+	s.servesWith("17.6", good)
 
-	good = s.publishPostgres("18.8")
+	good = s.publishPostgres("17.8")
 	begun, err := s.UpgradeResource(s.ctx, "shop", "usual", "", "")
 	s.must(nil, err)
 	s.restartServer()
 	s.types("slipway operations watch " + string(begun.Restore.Course.ID))
-	s.servesWith("18.8", good)
+	s.servesWith("17.8", good)
 }

@@ -363,7 +363,8 @@ func TestARefusedProposalFailsAlone(t *testing.T) {
 func TestAProposersPromotionBecomesAProposal(t *testing.T) {
 	inBubble(t, []string{"n1"}, func(r *rack) {
 		succeeded(r, r.deploy("production", bare(1, "")))
-		succeeded(r, r.deploy("staging", bare(2, "")))
+		r.must(r.CreateApp(r.ctx, "staging"))
+		r.stage(r.Client, "two", "services: {web: {build: ., port: 3000}}")
 		const line = "slipway promote --from staging -a production"
 		viewer := &rack{Client: r.person("viewer", api.RoleViewer), t: t, ctx: r.ctx}
 		proposer := &rack{Client: r.person("agent", api.RoleProposer), t: t, ctx: r.ctx}
