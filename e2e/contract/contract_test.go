@@ -82,7 +82,7 @@ func TestTheContractLeavesNothingOut(t *testing.T) {
 
 func TestImagesAreChosenByName(t *testing.T) {
 	got, err := publishedImages(" postgres  mariadb=example.test/db/maria:12")
-	want := map[string]string{"postgres": "postgres:17", "mariadb": "example.test/db/maria:12"}
+	want := map[string]string{"postgres": "postgres:18", "mariadb": "example.test/db/maria:12"}
 	if err != nil || !maps.Equal(got, want) {
 		t.Errorf("got %v, %v; want %v", got, err, want)
 	}
